@@ -59,7 +59,7 @@ class Listener {
   }
 
   /** Returns the announcements since the last call. */
-  async heard(): Promise<FirstAnnouncements> {
+  async firstAnnouncements(): Promise<FirstAnnouncements> {
     const line = once(this.#started.lines ?? this.#started.child, "line") as Promise<[string]>
     this.#started.child.stdin?.write("\n")
     return JSON.parse((await line)[0]) as FirstAnnouncements
@@ -90,7 +90,8 @@ async function measure(count: number, prober: string): Promise<Row> {
     const found: Record<string, number> = {}
     for (const endMs = nowMs() + withinMs; nowMs() < endMs && Object.keys(found).length < count; ) {
       await setTimeout(200)
-      for (const [address, ms] of Object.entries((await listener.heard()).announced[mac] ?? {})) found[address] ??= ms
+      for (const [address, ms] of Object.entries((await listener.firstAnnouncements()).announced[mac] ?? {}))
+        found[address] ??= ms
     }
     if (Object.keys(found).length < count) throw new Error(`only ${Object.keys(found).length} of ${count} announced`)
     return found
@@ -117,7 +118,7 @@ async function measure(count: number, prober: string): Promise<Row> {
         { encoding: "utf8", maxBuffer: 64 << 20 },
       )
       row.us.push(...(JSON.parse(us) as { us: number[] }).us)
-      await listener.heard()
+      await listener.firstAnnouncements()
       const child = speakers.get("node-1")
       const exited = child && once(child, "exit")
       const killedMs = nowMs()

@@ -55,20 +55,20 @@ interface OnePool {
 function onePool(cidr: string, percent: number): OnePool {
   const [pool] = poolsOf({ p: [cidr] }).values()
   if (pool === undefined) throw new Error(`no pool of ${cidr}`)
-  const book = new PoolAllocator(pool)
+  const allocator = new PoolAllocator(pool)
   const family = pool.blocks[0]?.family ?? "ipv4"
-  const wanted = (book.counters().available[family] * BigInt(percent)) / 100n
+  const wanted = (allocator.counters().available[family] * BigInt(percent)) / 100n
   const held = Number(wanted < BigInt(maxServices) ? wanted : BigInt(maxServices))
-  for (let i = 0; i < held; i++) book.take(terms(`held/${i}`), [family])
+  for (let i = 0; i < held; i++) allocator.take(terms(`held/${i}`), [family])
   const aNewOne = perSecond((i) => {
-    book.take(terms(`new/${i}`), [family])
-    book.release(`new/${i}`)
+    allocator.take(terms(`new/${i}`), [family])
+    allocator.release(`new/${i}`)
   })
   if (held === 0) return { held, aNewOne, aPresentOne: undefined }
   const aPresentOne = perSecond((i) => {
     const key = `held/${(i * 7919) % held}`
-    book.release(key)
-    book.take(terms(key), [family])
+    allocator.release(key)
+    allocator.take(terms(key), [family])
   })
   return { held, aNewOne, aPresentOne }
 }
@@ -78,20 +78,26 @@ const manyPools = (blockOf: (i: number) => string): Record<string, readonly stri
   Object.fromEntries(Array.from({ length: poolCount }, (_, i) => [poolName(i), [blockOf(i)]]))
 
 /** An allocation table of 1,000 pools with 256 addresses each. */
-function bookOf(pools: ReadonlyMap<string, Pool>, heldIn: (i: number) => number): AllocationTable {
-  const book = new AllocationTable(pools)
+function buildTable(pools: ReadonlyMap<string, Pool>, heldIn: (i: number) => number): AllocationTable {
+  const allocator = new AllocationTable(pools)
   for (let i = 0; i < poolCount; i++)
     for (let k = heldIn(i); k > 0; k--)
-      book.handle({ kind: "take", pool: poolName(i), terms: terms(`held/${i}-${k}`), families: ["ipv4"], keep: [] })
-  return book
+      allocator.handle({
+        kind: "take",
+        pool: poolName(i),
+        terms: terms(`held/${i}-${k}`),
+        families: ["ipv4"],
+        keep: [],
+      })
+  return allocator
 }
 
-function oneDecision(book: AllocationTable, annotations: Readonly<Record<string, string>>): number {
+function oneDecision(allocator: AllocationTable, annotations: Readonly<Record<string, string>>): number {
   return perSecond((i) => {
     const facts = service(`new/${i}`, { annotations })
-    const { decision } = decideAllocation(facts, book)
+    const { decision } = decideAllocation(facts, allocator)
     if (decision.state !== "assigned") throw new Error(decision.condition?.message)
-    book.release(facts.key)
+    allocator.release(facts.key)
   })
 }
 
@@ -141,8 +147,8 @@ const pools = poolsOf(manyPools((i) => `10.${i >> 8}.${i & 255}.0/24`))
 const head = ["full", "names its pool", "any, each pool so full", "any, so many pools full", "live, so many pools full"]
 const table: string[][] = []
 for (const percent of percents) {
-  const each = bookOf(pools, () => Math.floor((256 * percent) / 100))
-  const some = bookOf(pools, (i) => (i < (poolCount * percent) / 100 ? 256 : 0))
+  const each = buildTable(pools, () => Math.floor((256 * percent) / 100))
+  const some = buildTable(pools, (i) => (i < (poolCount * percent) / 100 ? 256 : 0))
   table.push([
     `${percent} %`,
     number(oneDecision(some, { "metallb.io/address-pool": poolName(poolCount - 5) })),

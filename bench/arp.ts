@@ -28,9 +28,9 @@ interface Measured {
   readonly perSecond: number[]
   readonly cpuUs: number[]
   lost: number
-  asked: number
+  requests: number
 }
-const fresh = (): Measured => ({ us: [], perSecond: [], cpuUs: [], lost: 0, asked: 0 })
+const fresh = (): Measured => ({ us: [], perSecond: [], cpuUs: [], lost: 0, requests: 0 })
 const results = { idle: { c: fresh(), troupe: fresh() }, busy: { c: fresh(), troupe: fresh() } }
 
 const reason = unmet(namespaces, "gcc", "arping", "chrt")
@@ -81,7 +81,7 @@ async function measure(which: Implementation, load: Load): Promise<void> {
     into.cpuUs.push((cpuNs() - before) / 1000 / rate.sent)
     into.perSecond.push(rate.perSecond)
     into.lost += latency.lost + rate.lost
-    into.asked += latencyCount + rate.sent
+    into.requests += latencyCount + rate.sent
   } finally {
     await wire.down()
   }
@@ -119,7 +119,7 @@ for (const load of loads) {
   for (const which of implementations) {
     const measured = results[load][which]
     const values = Object.values(columns).map((value) => value(measured).toFixed(1))
-    line(load, which, ...values, `${measured.lost}/${measured.asked}`)
+    line(load, which, ...values, `${measured.lost}/${measured.requests}`)
   }
   const { c, troupe } = results[load]
   line(load, "ratio", ...Object.values(columns).map((value) => `${(value(troupe) / value(c)).toFixed(2)}x`))

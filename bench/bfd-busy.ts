@@ -65,8 +65,8 @@ function block(one: Side, ms: number): () => Promise<unknown> {
 
 /** Waits for two more received packets. Counters are reported once a second. */
 async function fresh({ net }: Side): Promise<BfdSessionReport> {
-  const heard = net.session(id)?.counters.controlPacketInput ?? 0
-  return net.reached(id, ({ counters }) => counters.controlPacketInput > heard + 2, 60_000)
+  const received = net.session(id)?.counters.controlPacketInput ?? 0
+  return net.reached(id, ({ counters }) => counters.controlPacketInput > received + 2, 60_000)
 }
 
 const upSince = ({ bird }: Side): string => /Up\s+(\S+)/.exec(bird.query("show", "bfd", "sessions"))?.[1] ?? "not up"

@@ -44,7 +44,7 @@ function native(): Backend {
   return { name: "Troupe's own session", want: (one) => speaker.want(one), stop: () => speaker.system.stop() }
 }
 
-async function besideSpeaker(site: Site): Promise<Backend> {
+async function startBackend(site: Site): Promise<Backend> {
   const { host, stop } = await startFrrSidecar(site)
   host.extras("")
   return {
@@ -79,11 +79,11 @@ async function measure(site: Site, { name, want, stop }: Backend): Promise<reado
   const { rounds } = options
   const addedMs: number[] = []
   const removedMs: number[] = []
-  let fewest = others.length
+  let minCount = others.length
   /** Whether the router has that route. */
   const has = (prefix: string): boolean => {
     const there = routesAt(site)
-    fewest = Math.min(fewest, there.length - Number(there.includes(one)))
+    minCount = Math.min(minCount, there.length - Number(there.includes(one)))
     return there.includes(prefix)
   }
   const beganMs = performance.now()
@@ -108,18 +108,18 @@ async function measure(site: Site, { name, want, stop }: Backend): Promise<reado
     firstMs.toFixed(0),
     formatMedianAndRange(addedMs, 0),
     formatMedianAndRange(removedMs, 0),
-    String(fewest),
+    String(minCount),
   ]
 }
 
-const backends = { native: async () => native(), frr: besideSpeaker, "frr-k8s": frrK8s }
+const backends = { native: async () => native(), frr: startBackend, "frr-k8s": frrK8s }
 
 /** Each with a router and an FRR of its own: FRR takes minutes to forget a thousand routes. */
-async function measureApart(who: keyof typeof backends): Promise<readonly string[]> {
+async function measureApart(backendName: keyof typeof backends): Promise<readonly string[]> {
   const endings: (() => Promise<void>)[] = []
   try {
     const site = await frrAndRouter((end) => endings.push(end))
-    const again = [fileURLToPath(import.meta.url), ...process.argv.slice(2), "--who", who, "--inside"]
+    const again = [fileURLToPath(import.meta.url), ...process.argv.slice(2), "--who", backendName, "--inside"]
     const args = ["netns", "exec", site.node, process.execPath, ...again, JSON.stringify(site)]
     const child = spawn("ip", args, { stdio: ["ignore", "pipe", "inherit"] })
     return JSON.parse(await text(child.stdout)) as readonly string[]
@@ -136,7 +136,7 @@ if (options.inside !== "") {
 else {
   const { services, rounds, only } = options
   const rows: (readonly string[])[] = []
-  for (const who of only) rows.push(await measureApart(who as keyof typeof backends))
+  for (const backendName of only) rows.push(await measureApart(backendName as keyof typeof backends))
   console.log(`${rounds} rounds, ${describeMachine()}\n`)
   printTable(["who speaks BGP", `first ${services}, ms`, "one more, ms", "one less, ms", "fewest routes"], rows)
   const { configuration } = buildFrrConfiguration([routerPeer(others)])

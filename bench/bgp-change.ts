@@ -72,8 +72,8 @@ function alone(): number[] {
     const wanted = [setAt(i)]
     const startMs = performance.now()
     const diff = diffRibOut(wanted, sent, context, whole)
-    for (const { key, prefixes: said } of buildUpdates(diff, context)) {
-      for (const { text } of said) {
+    for (const { key, prefixes: line } of buildUpdates(diff, context)) {
+      for (const { text } of line) {
         if (key === undefined) sent.delete(text)
         else sent.set(text, key)
       }

@@ -56,12 +56,12 @@ const gaps = async (): Promise<readonly number[]> => ((await peers.query()) as M
 try {
   await until("the peers to listen", () => peers.lines > 0)
   const { addresses, port } = peers.last as { readonly addresses: readonly string[]; readonly port: number }
-  const want = (most: number, each: number): void =>
-    speaker.send({ kind: "peers", addresses: addresses.slice(0, most), port, routes: each } satisfies ManyCommand)
-  const all = (most: number, each: number): Promise<void> =>
+  const want = (max: number, each: number): void =>
+    speaker.send({ kind: "peers", addresses: addresses.slice(0, max), port, routes: each } satisfies ManyCommand)
+  const all = (max: number, each: number): Promise<void> =>
     until(
-      `${most} peers that have ${each} routes`,
-      () => report().routes === each && report().established === most && report().complete === most,
+      `${max} peers that have ${each} routes`,
+      () => report().routes === each && report().established === max && report().complete === max,
       60_000,
     )
 
@@ -98,13 +98,13 @@ try {
     await gaps()
     if (busy) speaker.send({ kind: "block", ms: blockMs } satisfies ManyCommand)
     await sleep(blockMs)
-    const heard = await gaps()
+    const messageGaps = await gaps()
     rows.push([
       busy ? "main thread blocked" : "main thread idle",
-      String(heard.length),
-      median(heard).toFixed(0),
-      percentile(heard, 0.99).toFixed(0),
-      Math.max(...heard).toFixed(0),
+      String(messageGaps.length),
+      median(messageGaps).toFixed(0),
+      percentile(messageGaps, 0.99).toFixed(0),
+      Math.max(...messageGaps).toFixed(0),
     ])
   }
   await sleep(1_000)

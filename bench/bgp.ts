@@ -37,8 +37,8 @@ if (reason !== undefined) {
   console.log(`bench/bgp: skipped, ${reason}`)
   process.exit(0)
 }
-const { short, numbers: asked, option } = parseNumbersAndOption("rounds")
-const counts = asked.length > 0 ? asked : short ? [1_000, 10_000] : [1_000, 10_000, 100_000]
+const { short, numbers: response, option } = parseNumbersAndOption("rounds")
+const counts = response.length > 0 ? response : short ? [1_000, 10_000] : [1_000, 10_000, 100_000]
 const rounds = option ?? (short ? 2 : 5)
 
 interface Line {

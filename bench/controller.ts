@@ -178,7 +178,17 @@ async function measure(services: number): Promise<void> {
   }
 }
 
-const head = ["", "seconds", "turns", "writes", "Events", "other calls", "calls per Service", "delay p99 ms", "max ms"]
+const head = [
+  "",
+  "seconds",
+  "reconciles",
+  "writes",
+  "Events",
+  "other calls",
+  "calls per Service",
+  "delay p99 ms",
+  "max ms",
+]
 
 async function start(kubeconfig: string) {
   const log = { debug: quietly, info: quietly, warn: loudly, error: loudly }
@@ -191,12 +201,12 @@ async function start(kubeconfig: string) {
   delay.enable()
   const allocator = refTo<AllocatorMessage>("/controller/allocator")
   const metrics = async (): Promise<AllocatorMetrics | undefined> => {
-    const asked = await system.ask<AllocatorMessage, AllocatorMetrics>(
+    const response = await system.ask<AllocatorMessage, AllocatorMetrics>(
       allocator,
       (replyTo) => ({ kind: "metrics", replyTo }),
       60_000,
     )
-    return asked.ok ? asked.value : undefined
+    return response.ok ? response.value : undefined
   }
   const calls = () => {
     const sum = { writes: 0, events: 0, others: 0 }
@@ -209,18 +219,18 @@ async function start(kubeconfig: string) {
   }
   let startedMs = 0
   let doneMs = 0
-  let before = { ...calls(), turns: 0 }
-  let turns = 0
+  let before = { ...calls(), reconciles: 0 }
+  let reconciles = 0
   return {
     begin() {
       startedMs = performance.now()
-      before = { ...calls(), turns }
+      before = { ...calls(), reconciles }
       delay.reset()
     },
     async until(holds: (metrics: AllocatorMetrics) => boolean) {
       for (;;) {
         const now = await metrics()
-        turns = now?.reconciles ?? turns
+        reconciles = now?.reconciles ?? reconciles
         if (now && holds(now)) return void (doneMs = performance.now())
         await setTimeout(50)
       }
@@ -228,13 +238,13 @@ async function start(kubeconfig: string) {
     async written(count: number) {
       while (calls().writes - before.writes < count) await setTimeout(20)
       doneMs = performance.now()
-      turns = (await metrics())?.reconciles ?? turns
+      reconciles = (await metrics())?.reconciles ?? reconciles
     },
     /** Waits for two seconds without an API call or a reconcile. */
     async quiet() {
       for (let was = ""; ; ) {
-        turns = (await metrics())?.reconciles ?? turns
-        const now = JSON.stringify([calls(), turns])
+        reconciles = (await metrics())?.reconciles ?? reconciles
+        const now = JSON.stringify([calls(), reconciles])
         if (now === was) return
         was = now
         await setTimeout(2_000)
@@ -246,7 +256,7 @@ async function start(kubeconfig: string) {
       const sum = made.reduce((a, b) => a + b)
       const seconds = ((doneMs - startedMs) / 1000).toFixed(2)
       const ms = (ns: number) => (ns / 1e6).toFixed(1)
-      const numbers = [turns - before.turns, ...made].map(String)
+      const numbers = [reconciles - before.reconciles, ...made].map(String)
       return [what, seconds, ...numbers, (sum / services).toFixed(2), ms(delay.percentile(99)), ms(delay.max)]
     },
     async stop() {
@@ -265,10 +275,10 @@ function liveHeap(): number {
 }
 
 function quietly(): void {}
-const said = new Set<string>()
+const logged = new Set<string>()
 function loudly(message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-  if (said.has(message)) return
-  said.add(message)
+  if (logged.has(message)) return
+  logged.add(message)
   console.error(message, fields)
 }
 

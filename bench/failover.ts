@@ -51,7 +51,12 @@ const inject: Readonly<Record<Fault, (lab: Lab, node: string) => Promise<Repair>
 }
 
 /** Waits until the ring is complete and the elected leader answers. */
-async function calm(lab: Lab, prober: Prober, leader: string | undefined, liveness: boolean): Promise<void> {
+async function waitForSteadyState(
+  lab: Lab,
+  prober: Prober,
+  leader: string | undefined,
+  liveness: boolean,
+): Promise<void> {
   await until("calm", 60_000, async () => {
     if (leader !== undefined && prober.now() !== leader) return undefined
     for (const { name } of lab.layout.nodes) {
@@ -67,7 +72,7 @@ async function calm(lab: Lab, prober: Prober, leader: string | undefined, livene
 
 /** The leader when all nodes are healthy. */
 async function leaderOf(lab: Lab, prober: Prober, liveness: boolean): Promise<string> {
-  await calm(lab, prober, undefined, liveness)
+  await waitForSteadyState(lab, prober, undefined, liveness)
   return until("an answer", 30_000, async () => prober.now())
 }
 
@@ -75,14 +80,14 @@ async function measure(lab: Lab, prober: Prober, fault: Fault, runs: number, liv
   const leader = await leaderOf(lab, prober, liveness)
   const took: number[] = []
   for (let i = 0; i < runs; i++) {
-    await calm(lab, prober, leader, liveness)
+    await waitForSteadyState(lab, prober, leader, liveness)
     const fromMs = monotonicMs()
     const repair = await inject[fault](lab, leader)
     const moved = await prober.moved(leader, fromMs, 30_000)
     await repair()
     took.push(moved === undefined ? Number.POSITIVE_INFINITY : moved.atMs - fromMs)
   }
-  await calm(lab, prober, leader, liveness)
+  await waitForSteadyState(lab, prober, leader, liveness)
   return took
 }
 
@@ -171,17 +176,17 @@ if (values["quiet-minutes"] > 0) {
   console.log("milliseconds until somebody else answers ARP; a client asks every 10 ms")
   console.log(`${"".padEnd(44)}${["p50", "p95", "max", "runs"].map((cell) => cell.padStart(8)).join("")}`)
   const faults = values.faults as readonly Fault[]
-  const words = { kill: "kill -9 of the speaker", link: "its link goes down", stop: "SIGSTOP of the speaker" }
+  const descriptions = { kill: "kill -9 of the speaker", link: "its link goes down", stop: "SIGSTOP of the speaker" }
   for (const nodes of values.nodes) {
     await withLab(nodes, [], async (lab, prober) => {
       for (const fault of faults)
-        console.log(row(`${nodes} nodes, ${words[fault]}`, await measure(lab, prober, fault, values.runs, true)))
+        console.log(row(`${nodes} nodes, ${descriptions[fault]}`, await measure(lab, prober, fault, values.runs, true)))
     })
     if (values["gossip-runs"] === 0) continue
     await withLab(nodes, ["--layer2-liveness=false"], async (lab, prober) => {
       for (const fault of faults) {
         const took = await measure(lab, prober, fault, values["gossip-runs"], false)
-        console.log(row(`${nodes} nodes, ${words[fault]}, gossip alone`, took))
+        console.log(row(`${nodes} nodes, ${descriptions[fault]}, gossip alone`, took))
       }
     })
   }

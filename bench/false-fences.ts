@@ -60,24 +60,28 @@ function chanceOf(seed: number): SeededChoices {
 async function explain(cluster: DevCluster): Promise<void> {
   const inSystem = ["--namespace", systemNamespace]
   const logs = ["--selector=app.kubernetes.io/name", "--all-containers", "--prefix", "--max-log-requests=50"]
-  for (const question of [
+  for (const query of [
     ["get", "events", "--sort-by=.lastTimestamp"],
     ["get", "pods", "--all-namespaces", "--output=wide"],
     ["get", "pods", '--output=jsonpath={range .items[*]}{.spec.nodeName} {.status.conditions}{"\\n"}{end}'],
     [...inSystem, "get", "silentnodereports", "--output=yaml"],
     [...inSystem, "logs", "--since=2m", "--tail=-1", ...logs],
   ])
-    console.log(await cluster.kubectl(question).catch(String))
+    console.log(await cluster.kubectl(query).catch(String))
 }
 
 async function disturb(cluster: DevCluster, client: SteadyClient, chance: SeededChoices): Promise<void> {
   const kind = chance.of(chosen)
   const isLossy = chance.between(1, 3) === 1
-  const [asked, failed, dead] = [client.results.length, client.failed().length, await listDeadNodeEvents(cluster)]
+  const [requestsBefore, failed, dead] = [
+    client.results.length,
+    client.failed().length,
+    await listDeadNodeEvents(cluster),
+  ]
   if (isLossy) await loseFrames(cluster, lossPercent)
-  const { done, told } = await disturbances[kind](cluster, chance).then(
-    (words) => ({ done: kind, told: words }),
-    (error: unknown) => ({ done: `${kind}, not completed`, told: String(error) }),
+  const { done, description } = await disturbances[kind](cluster, chance).then(
+    (text) => ({ done: kind, description: text }),
+    (error: unknown) => ({ done: `${kind}, not completed`, description: String(error) }),
   )
   if (isLossy) await loseFrames(cluster, 0)
   await waitForRecovery(cluster)
@@ -86,7 +90,7 @@ async function disturb(cluster: DevCluster, client: SteadyClient, chance: Seeded
   const what = isLossy ? `${done}, ${lossPercent} % loss` : done
   const row = rows.get(what) ?? { times: 0, requests: 0, failed: 0, fenced: 0 }
   rows.set(what, row)
-  const requests = client.results.length - asked
+  const requests = client.results.length - requestsBefore
   const lost = client.failed().length - failed
   row.times++
   row.requests += requests
@@ -94,7 +98,7 @@ async function disturb(cluster: DevCluster, client: SteadyClient, chance: Seeded
   row.fenced += newlyDead.length
   const load = os.loadavg()[0]?.toFixed(1)
   const loss = isLossy ? `, ${lossPercent} % loss` : ""
-  console.log(`${new Date().toISOString()} load ${load}: ${told}${loss}: ${lost} of ${requests} requests failed`)
+  console.log(`${new Date().toISOString()} load ${load}: ${description}${loss}: ${lost} of ${requests} requests failed`)
   for (const [, death] of newlyDead) console.log(`FALSE FENCE ${death}`)
   if (newlyDead.length > 0) await explain(cluster)
 }

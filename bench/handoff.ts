@@ -16,7 +16,7 @@ import { load, type LoadOptions, type Outcome } from "../test/support/lab/load.t
 import { parseBenchOptions } from "./support/arguments.ts"
 
 interface Way {
-  readonly words: string
+  readonly description: string
   readonly leave: (lab: Lab, node: string) => Promise<void>
   readonly back: (lab: Lab, node: string) => Promise<void>
 }
@@ -27,15 +27,15 @@ const taints = (lab: Lab, node: string, ...keys: readonly string[]) =>
     spec: { taints: keys.length === 0 ? null : keys.map((key) => ({ key, effect: "NoSchedule" })) },
   })
 const taint = (key: string): Way => ({
-  words: `taint ${key}`,
+  description: `taint ${key}`,
   leave: (lab, node) => taints(lab, node, key),
   back: (lab, node) => taints(lab, node),
 })
 
 const ways: Readonly<Record<string, Way>> = {
-  nothing: { words: "nothing happens", leave: async () => undefined, back: async () => undefined },
+  nothing: { description: "nothing happens", leave: async () => undefined, back: async () => undefined },
   sigterm: {
-    words: "SIGTERM, started again at once",
+    description: "SIGTERM, started again at once",
     async leave(lab, node) {
       const pid = lab.processes.pid(node)
       if (pid !== undefined) process.kill(pid, "SIGTERM")
@@ -43,7 +43,7 @@ const ways: Readonly<Record<string, Way>> = {
     back: async () => undefined,
   },
   drain: {
-    words: "troupe drain, troupe undrain",
+    description: "troupe drain, troupe undrain",
     leave: async (lab, node) => void (await requestDrain(debugSocket(lab.layout, node), "drain", false)),
     back: async (lab, node) => void (await requestDrain(debugSocket(lab.layout, node), "undo", false)),
   },
@@ -82,19 +82,19 @@ async function run(
 }
 
 const sum = (runs: readonly Outcome[], pick: (run: Outcome) => number) => runs.reduce((all, one) => all + pick(one), 0)
-const most = (runs: readonly Outcome[], pick: (run: Outcome) => number) => Math.max(...runs.map(pick)).toFixed(0)
+const maxOf = (runs: readonly Outcome[], pick: (run: Outcome) => number) => Math.max(...runs.map(pick)).toFixed(0)
 
-function row(words: string, runs: readonly Outcome[]): string {
+function row(description: string, runs: readonly Outcome[]): string {
   const cells = [
     `${sum(runs, ({ requests }) => requests)}`,
     `${sum(runs, ({ failed }) => failed)}`,
     `${sum(runs, ({ cut }) => cut)}`,
-    most(runs, ({ longestGapMs }) => longestGapMs),
-    most(runs, ({ slowestMs }) => slowestMs),
-    most(runs, ({ lateMs }) => lateMs),
+    maxOf(runs, ({ maxGapMs }) => maxGapMs),
+    maxOf(runs, ({ slowestMs }) => slowestMs),
+    maxOf(runs, ({ lateMs }) => lateMs),
   ]
-  const why = Object.entries(Object.assign({}, ...runs.map(({ failures }) => failures))).join(" ")
-  return `${words.padEnd(44)}${cells.map((cell) => cell.padStart(10)).join("")}  ${why}`.trimEnd()
+  const reasons = Object.entries(Object.assign({}, ...runs.map(({ failures }) => failures))).join(" ")
+  return `${description.padEnd(44)}${cells.map((cell) => cell.padStart(10)).join("")}  ${reasons}`.trimEnd()
 }
 
 await preflight()
@@ -137,7 +137,7 @@ try {
         await ready()
         runs.push(await run(lab, way, leader, to, ready, options))
       }
-      console.log(row(`${where}, ${way.words}`, runs))
+      console.log(row(`${where}, ${way.description}`, runs))
     }
   }
   prober.stop()

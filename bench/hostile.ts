@@ -57,23 +57,23 @@ function cpuSeconds(pid: number): number {
 async function attacked(
   pid: number,
   command: readonly string[] | undefined,
-  ask: () => Promise<boolean>,
+  probe: () => Promise<boolean>,
 ): Promise<Row> {
   const [beforeMiB, beforeSeconds] = [memoryMiB(pid), cpuSeconds(pid)]
   const began = performance.now()
   const [program = "", ...args] = command ?? []
   const attacker = command === undefined ? undefined : spawn(program, args, { stdio: ["ignore", "ignore", "inherit"] })
   const ended = attacker && once(attacker, "exit")
-  let [most, asked, answered] = [beforeMiB, 0, 0]
+  let [max, probes, answered] = [beforeMiB, 0, 0]
   while (performance.now() - began < seconds * 1000) {
-    asked++
-    if (await ask()) answered++
-    most = Math.max(most, memoryMiB(pid))
+    probes++
+    if (await probe()) answered++
+    max = Math.max(max, memoryMiB(pid))
     await new Promise((resolve) => setTimeout(resolve, 100))
   }
   const cpu = (cpuSeconds(pid) - beforeSeconds) / ((performance.now() - began) / 1000)
   await ended
-  return { beforeMiB, growthMiB: most - beforeMiB, cpu, answered: `${answered} of ${asked}` }
+  return { beforeMiB, growthMiB: max - beforeMiB, cpu, answered: `${answered} of ${probes}` }
 }
 
 function print(attack: string, key: string, { beforeMiB, growthMiB, cpu, answered }: Row): void {
@@ -95,12 +95,12 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
     const names = lab.layout.nodes.map(({ name }) => name)
     const inClient = ["ip", "netns", "exec", lab.layout.client.namespace]
     const arping = ["-i", "eth0", "-C", "1", "-w", "1", ipv4]
-    const ask = async () => (await run("ip", [...inClient.slice(1), "arping", ...arping])).code === 0
+    const probe = async () => (await run("ip", [...inClient.slice(1), "arping", ...arping])).code === 0
     for (const attack of onSpeaker) {
       if (!attacks.includes(attack)) continue
       const args = [process.execPath, attacker, attack, address, "7946", `${seconds}`, ...names, ipv6]
       const command = attack === "none" ? undefined : [...inClient, ...args]
-      print(attack, key, await attacked(lab.processes.pid(leader) ?? 0, command, ask))
+      print(attack, key, await attacked(lab.processes.pid(leader) ?? 0, command, probe))
       await actions.speakersAgree(lab)
     }
     if (key === "without") await controllerUnderAttack(lab)
@@ -133,8 +133,8 @@ async function controllerUnderAttack(lab: Lab): Promise<void> {
     if (!attacks.includes(attack)) continue
     const port = attack === "idle" ? health : webhook
     const command = [process.execPath, attacker, attack, "127.0.0.1", `${port}`, `${seconds}`]
-    const ask = attack === "idle" ? healthy : reviewed
-    print(attack, "–", await attacked(lab.processes.pid(name) ?? 0, command, ask))
+    const probe = attack === "idle" ? healthy : reviewed
+    print(attack, "–", await attacked(lab.processes.pid(name) ?? 0, command, probe))
   }
 }
 

@@ -14,10 +14,10 @@ const many = 10_000
 const silent = () => {}
 const log = { debug: silent, info: silent, warn: silent, error: silent }
 const unlimited = { capacity: Number.POSITIVE_INFINITY, overflow: "drop-newest" } as const
-const turn = () => new Promise<void>((resolve) => void setImmediate(resolve))
+const nextIteration = () => new Promise<void>((resolve) => void setImmediate(resolve))
 
 async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await turn()
+  while (!condition()) await nextIteration()
 }
 
 function median(values: readonly number[]): number {
@@ -129,7 +129,7 @@ const spawns = async () => {
 async function heapBytes(): Promise<number> {
   for (let round = 0; round < 5; round++) {
     globalThis.gc?.()
-    await turn()
+    await nextIteration()
   }
   return process.memoryUsage().heapUsed
 }
@@ -166,7 +166,7 @@ const pingPong = async () => {
   const system = startSystem({ name: "bench", environment: realEnvironment(), log })
   const a = system.spawn({ id: "a", actor: player, config: undefined })
   const b = system.spawn({ id: "b", actor: player, config: undefined })
-  await turn()
+  await nextIteration()
   counts.handled = 0
   const startMs = performance.now()
   system.send(a, { left: exchanges, replyTo: b })
@@ -191,8 +191,8 @@ const nactPingPong = async () => {
   return ((performance.now() - startMs) * 2_000) / exchanges
 }
 
-type Question = { readonly replyTo: ActorRef<number> }
-const answerer: Actor<undefined, undefined, Question> = {
+type Request = { readonly replyTo: ActorRef<number> }
+const answerer: Actor<undefined, undefined, Request> = {
   kind: "answerer",
   start: () => undefined,
   receive(state, { replyTo }, context) {
@@ -213,7 +213,7 @@ const quantile = (sorted: readonly number[], share: number) => sorted[Math.floor
 const ask = (share: number) => async () => {
   const system = startSystem({ name: "bench", environment: realEnvironment(), log })
   const ref = system.spawn({ id: "a", actor: answerer, config: undefined })
-  const sorted = await latencies(() => system.ask<Question, number>(ref, (replyTo) => ({ replyTo }), 1_000))
+  const sorted = await latencies(() => system.ask<Request, number>(ref, (replyTo) => ({ replyTo }), 1_000))
   await system.stop()
   return quantile(sorted, share)
 }

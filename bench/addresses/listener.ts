@@ -39,9 +39,9 @@ const opened = port.open(
 if (!opened.ok) throw new Error(opened.error.message)
 createInterface({ input: process.stdin })
   .on("line", () => {
-    const heard: FirstAnnouncements = { announced, frames }
+    const result: FirstAnnouncements = { announced, frames }
     announced = {}
     frames = 0
-    process.stdout.write(`${JSON.stringify(heard)}\n`)
+    process.stdout.write(`${JSON.stringify(result)}\n`)
   })
   .on("close", () => process.exit(0))

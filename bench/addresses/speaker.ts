@@ -30,9 +30,9 @@ cluster.putSpeakerPods(pods(...nodes.map((each) => each.address)))
 for (const [i, each] of addressesLedBy("node-1", "node-2", Number(count)).entries()) put(cluster, `web-${i}`, each)
 
 const silent = (): void => {}
-const told = (level: string) => (message: string, fields?: Readonly<Record<string, unknown>>) =>
+const logAt = (level: string) => (message: string, fields?: Readonly<Record<string, unknown>>) =>
   process.stderr.write(`${JSON.stringify({ level, message, ...fields })}\n`)
-const log: Log = { debug: silent, info: silent, warn: silent, error: told("error") }
+const log: Log = { debug: silent, info: silent, warn: silent, error: logAt("error") }
 const idle: Actor<unknown, unknown, BgpCommand> = { kind: "idle", start() {}, receive() {} }
 const thread = (file: string, config: unknown) =>
   ({ kind: "module", url: new URL(`../../daemon/threads/${file}`, import.meta.url).href, config }) as const

@@ -21,7 +21,7 @@ let gapsMs: number[] = []
 
 function serve(socket: net.Socket, address: string): void {
   let rest: Uint8Array = new Uint8Array(0)
-  let heardMs = performance.now()
+  let receivedMs = performance.now()
   let beating: NodeJS.Timeout | undefined
   socket.setNoDelay(true)
   socket.on("error", () => {})
@@ -35,8 +35,8 @@ function serve(socket: net.Socket, address: string): void {
         socket.write(encode(buildOpen(64513, holdSeconds, address as Ip), { fourOctet: true }))
         socket.write(keepalive)
         beating = setInterval(() => socket.write(keepalive), (holdSeconds * 1000) / 3)
-      } else gapsMs.push(nowMs - heardMs)
-      heardMs = nowMs
+      } else gapsMs.push(nowMs - receivedMs)
+      receivedMs = nowMs
     }
   })
 }

@@ -41,7 +41,7 @@ export function troupeSender(link: Link): RouteSender {
   createInterface({ input: child.stdout }).on("line", (line) => (report = JSON.parse(line) as SenderReport))
   let count = 0
   const peer = { address: link.theirs, port: 179, myASN: asns.troupe, peerASN: asns.receiver }
-  const tell = (command: SenderCommand): void => void child.stdin.write(`${JSON.stringify(command)}\n`)
+  const send = (command: SenderCommand): void => void child.stdin.write(`${JSON.stringify(command)}\n`)
   return {
     name: "Troupe",
     pid: child.pid ?? 0,
@@ -49,10 +49,10 @@ export function troupeSender(link: Link): RouteSender {
       count = routes
       await until("Troupe is idle", () => report.state === "idle")
     },
-    connect: () => tell({ peer, routes: count }),
-    withdraw: () => tell({ peer, routes: 0 }),
-    announce: () => tell({ peer, routes: count }),
-    disconnect: () => tell({ routes: 0 }),
+    connect: () => send({ peer, routes: count }),
+    withdraw: () => send({ peer, routes: 0 }),
+    announce: () => send({ peer, routes: count }),
+    disconnect: () => send({ routes: 0 }),
     stop: () => ended(child),
   }
 }
@@ -87,7 +87,8 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Ro
   )
   const flags = ["-f", configuration, "--api-hosts", `127.0.0.1:${apiPort}`, "--pprof-disable", "--disable-stdlog"]
   const child = spawn("gobgpd", flags, { stdio: "ignore" })
-  const ask = (...args: string[]): string => execFileSync("gobgp", ["-p", `${apiPort}`, ...args], { encoding: "utf8" })
+  const query = (...args: string[]): string =>
+    execFileSync("gobgp", ["-p", `${apiPort}`, ...args], { encoding: "utf8" })
   const feeder = startSpeaker()
   const feed = (routes: number): void =>
     feeder.want({
@@ -105,7 +106,7 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Ro
     })
   const knows = (routes: number): boolean => {
     try {
-      return new RegExp(`Destination: ${routes},`).test(ask("global", "rib", "summary"))
+      return new RegExp(`Destination: ${routes},`).test(query("global", "rib", "summary"))
     } catch {
       return false
     }
@@ -117,9 +118,9 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Ro
       feed(routes)
       await until("GoBGP has the routes", () => knows(routes), 120_000)
     },
-    connect: () => void ask("neighbor", link.theirs, "enable"),
+    connect: () => void query("neighbor", link.theirs, "enable"),
     withdraw: () => feeder.want(),
-    disconnect: () => void ask("neighbor", link.theirs, "disable"),
+    disconnect: () => void query("neighbor", link.theirs, "disable"),
     async stop() {
       await feeder.system.stop()
       await ended(child)
@@ -163,7 +164,7 @@ protocol bgp receiver {
     control = await BirdControl.open(at("bird.ctl")).catch(() => undefined)
     return control !== undefined
   })
-  const tell = (command: string): void => void control?.query(command)
+  const send = (command: string): void => void control?.query(command)
   return {
     name: "BIRD",
     pid: child.pid ?? 0,
@@ -173,10 +174,10 @@ protocol bgp receiver {
       await control?.query("enable services")
       await until("BIRD has the routes", async () => (await control?.routes()) === routes, 120_000)
     },
-    connect: () => tell("enable receiver"),
-    withdraw: () => tell("disable services"),
-    announce: () => tell("enable services"),
-    disconnect: () => tell("disable receiver"),
+    connect: () => send("enable receiver"),
+    withdraw: () => send("disable services"),
+    announce: () => send("enable services"),
+    disconnect: () => send("disable receiver"),
     nudge: async () => control?.query("show status"),
     async stop() {
       control?.close()

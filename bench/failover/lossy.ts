@@ -33,9 +33,9 @@ export async function lossyNodes(lab: Lab, percent: number): Promise<{ stop(): P
     async stop() {
       const losses = await Promise.all(
         running.map(async ({ child, lines }) => {
-          const said = once(lines, "line") as Promise<[string]>
+          const firstLine = once(lines, "line") as Promise<[string]>
           child.stdin.end()
-          const [line] = await said
+          const [line] = await firstLine
           const [seen = 0, lost = 0] = line.split(" ").map(Number)
           return { seen, lost }
         }),

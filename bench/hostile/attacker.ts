@@ -71,7 +71,7 @@ function unfinishedFrame(bytes: number): Buffer {
 }
 const frames = [unfinishedFrame(20 << 20), unfinishedFrame(128 << 10)]
 /** Forged alive messages, 250 in a packet of 2 KiB. */
-const crowd = (from: number): Uint8Array =>
+const manyMembers = (from: number): Uint8Array =>
   encodeCompressed(
     encodeCompound(
       Array.from({ length: 250 }, (_, i) => {
@@ -102,7 +102,7 @@ const attacks: Readonly<Record<string, () => Promise<void>>> = {
   names: () =>
     datagrams(
       20,
-      Array.from({ length: 40 }, (_, i) => crowd(i * 250)),
+      Array.from({ length: 40 }, (_, i) => manyMembers(i * 250)),
     ),
   claims: () => forgedClaims(more.at(-1) ?? ""),
   idle: () => connections(600, () => undefined),

@@ -84,7 +84,7 @@ function parsed<T>(parse: () => T): T {
 }
 
 /** Prints a usage error and exits. */
-export function exitWithUsageError(why: string): never {
-  console.error(`bench/${path.basename(process.argv[1] ?? "")}: ${why}`)
+export function exitWithUsageError(reason: string): never {
+  console.error(`bench/${path.basename(process.argv[1] ?? "")}: ${reason}`)
   process.exit(2)
 }

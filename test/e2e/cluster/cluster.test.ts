@@ -33,15 +33,15 @@ let cluster: DevCluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let shop: typeof web
 
-function test(name: string, minutes: number, story: (t: ExecutionContext) => Promise<void>): void {
+function test(name: string, minutes: number, body: (t: ExecutionContext) => Promise<void>): void {
   withCluster.serial(name, async (t) => {
     t.timeout(minutes * 60_000)
-    await story(t)
+    await body(t)
   })
 }
 
 /** Asks the addresses while the work is done, and gives what came of the requests. */
-async function whileAsking(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly SteadyClient[]> {
+async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly SteadyClient[]> {
   const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
   try {
     for (const { results } of clients) await until("the first answer", 10_000, async () => results.length > 0)
@@ -56,15 +56,15 @@ ava.after.always("the cluster is taken down", () => cluster?.stop())
 
 test("on a real cluster, the Pods of every node serve a Service over IPv4 and IPv6", 5, async (t) => {
   const began = performance.now()
-  const said = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
-  cluster = await startCluster({ name: `test${process.pid}`, frr: true, said })
+  const log = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
+  cluster = await startCluster({ name: `test${process.pid}`, frr: true, said: log })
   await installTroupe(cluster, "--set", "controller.deadNodes=fence")
-  said("Troupe is installed")
+  log("Troupe is installed")
   await cluster.apply([application(cluster.layout.nodes.length)])
   await configure(cluster)
   web = await addService(cluster, "web")
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
-  said(`${web.ipv4} and ${web.ipv6} are answered`)
+  log(`${web.ipv4} and ${web.ipv6} are answered`)
   t.pass()
 })
 
@@ -129,7 +129,7 @@ test("`troupe diagnose` raises no alarm for healthy Services, and finds a closed
 )
 
 test("replacing all speakers loses no request", 4, async (t) => {
-  const clients = await whileAsking([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))
+  const clients = await underLoad([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))
   for (const client of clients) t.log(client.summary())
   for (const client of clients) t.deepEqual(client.failed(), [])
 })
@@ -138,7 +138,7 @@ test("replacing all speakers loses no request", 4, async (t) => {
 async function thereAndBack(t: ExecutionContext, ...values: readonly [string, string]): Promise<void> {
   const names = cluster.layout.nodes.map(({ name }) => name)
   for (const value of values) {
-    const [client] = await whileAsking([shop.ipv4], async () => {
+    const [client] = await underLoad([shop.ipv4], async () => {
       await installTroupe(cluster, "--reset-then-reuse-values", "--set", value)
       for (const prefix of [`${shop.ipv4}/32`, `${shop.ipv6}/128`])
         await actions.routedVia(cluster, prefix, names, 60_000)
@@ -185,7 +185,7 @@ test("metrics require authorization by the API server, and Prometheus evaluates 
     },
     ...accounts.map((name) => ({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name, namespace } })),
   ])
-  const [reader = "", stranger = ""] = await Promise.all(
+  const [reader = "", unauthorized = ""] = await Promise.all(
     accounts.map(async (name) => (await cluster.kubectl(["create", "token", name])).trim()),
   )
   const codeFor = async (token: string): Promise<string> => {
@@ -194,7 +194,7 @@ test("metrics require authorization by the API server, and Prometheus evaluates 
     const curl = ["curl", ...silent, "--header", `Authorization: Bearer ${token}`, url]
     return (await run("ip", ["netns", "exec", cluster.layout.client.namespace, ...curl])).out
   }
-  t.deepEqual([await codeFor(reader), await codeFor(stranger), await codeFor("nobody")], ["200", "403", "401"])
+  t.deepEqual([await codeFor(reader), await codeFor(unauthorized), await codeFor("nobody")], ["200", "403", "401"])
 
   const prometheus = await startPrometheus(cluster, reader)
   const silent: string[] = []
@@ -227,7 +227,7 @@ test(
   async (t) => {
     const leader = await actions.arpAnswerer(cluster, web.ipv4)
     let offMs = 0
-    const [client] = await whileAsking([web.ipv4], async () => {
+    const [client] = await underLoad([web.ipv4], async () => {
       offMs = performance.now()
       await cluster.powerOff(leader)
       await actions.arpAnswerer(cluster, web.ipv4, { not: leader })

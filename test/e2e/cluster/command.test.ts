@@ -17,15 +17,16 @@ function command(...args: readonly string[]) {
     fileURLToPath(new URL("../../../dev-cluster/command.ts", import.meta.url)),
     ...args,
   ])
-  let said = ""
+  let output = ""
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding("utf8").on("data", (text: string) => {
-      said += text
+      output += text
     })
   }
   const ended = new Promise<number | null>((resolve) => child.once("close", resolve))
-  const says = (text: string) => until(`"${text}"`, 120_000, async () => said.includes(text) || child.exitCode !== null)
-  return { child, ended, says, said: () => said }
+  const waitForOutput = (text: string) =>
+    until(`"${text}"`, 120_000, async () => output.includes(text) || child.exitCode !== null)
+  return { child, ended, says: waitForOutput, output: () => output }
 }
 
 test("interrupting a starting cluster cleans up, and the next start cleans up after a killed one", async (t) => {
@@ -40,21 +41,21 @@ test("interrupting a starting cluster cleans up, and the next start cleans up af
   await next.says("the API server answers")
   const second = command("--name", name)
   t.is(await second.ended, 1)
-  t.regex(second.said(), /^cluster: a lab named \S+ is already running/)
+  t.regex(second.output(), /^cluster: a lab named \S+ is already running/)
   next.child.kill("SIGTERM")
-  t.is(await next.ended, 0, next.said())
+  t.is(await next.ended, 0, next.output())
   t.deepEqual(leftovers(name), [])
   t.false(readFileSync("/proc/self/mountinfo", "utf8").includes(`troupe-${name}`))
 })
 
 test("each invalid option gets a one-line error", async (t) => {
-  for (const [args, sentence] of [
+  for (const [args, message] of [
     [["--script", "tragedy"], /Unknown script "tragedy"/],
     [["--nodes", "many"], /--nodes takes a number from 1 to 9/],
     [["--name", "../x"], /use lowercase letters, digits and dashes/],
   ] as const) {
     const wrong = command(...args)
     t.is(await wrong.ended, 1)
-    t.regex(wrong.said(), sentence)
+    t.regex(wrong.output(), message)
   }
 })

@@ -53,7 +53,7 @@ export async function installFrrK8s(cluster: Administrator): Promise<void> {
     container("controller", ["/frr-k8s/frr-k8s-controller", ...where, ...ports]),
     container("status", ["/frr-k8s/status", ...where, "--poll-interval=1s"]),
   ]
-  const begin = `printf '%s' '${daemons}' >/etc/frr/daemons && echo 'service integrated-vtysh-config' >/etc/frr/vtysh.conf &&
+  const startScript = `printf '%s' '${daemons}' >/etc/frr/daemons && echo 'service integrated-vtysh-config' >/etc/frr/vtysh.conf &&
 echo 'log stdout informational' >/etc/frr/frr.conf && chown -R frr:frr /etc/frr`
   await cluster.apply([
     { apiVersion: "v1", kind: "Namespace", metadata: { name: frrK8sNamespace } },
@@ -76,7 +76,7 @@ echo 'log stdout informational' >/etc/frr/frr.conf && chown -R frr:frr /etc/frr`
             hostNetwork: true,
             shareProcessNamespace: true,
             terminationGracePeriodSeconds: 1,
-            initContainers: [container("files", ["/bin/sh", "-c", begin])],
+            initContainers: [container("files", ["/bin/sh", "-c", startScript])],
             containers,
             volumes: [
               ...shared.map(([name]) => ({ name, emptyDir: {} })),

@@ -56,7 +56,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
   })
   const entrance = await startNamespaceProxy(namespace)
   entrance.open({ host: "127.0.0.1", port })
-  const ask = async (path: string): Promise<unknown> => {
+  const get = async (path: string): Promise<unknown> => {
     const response = await fetch(`http://127.0.0.1:${entrance.port}/api/v1/${path}`)
     const answer = (await response.json()) as { status: string; data: unknown; error?: string }
     if (answer.status !== "success") throw new Error(answer.error)
@@ -64,11 +64,11 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
   }
   const prometheus: Prometheus = {
     async series(query) {
-      const { result } = (await ask(`query?query=${encodeURIComponent(query)}`)) as { result: unknown[] }
+      const { result } = (await get(`query?query=${encodeURIComponent(query)}`)) as { result: unknown[] }
       return result.length
     },
     async rules() {
-      const { groups } = (await ask("rules")) as { groups: { rules: Rule[] }[] }
+      const { groups } = (await get("rules")) as { groups: { rules: Rule[] }[] }
       return groups.flatMap((group) => group.rules)
     },
     async stop() {

@@ -26,9 +26,9 @@ test("diagnose names each injected fault", async (t) => {
     const shop = await actions.addService(lab, "shop", "routed")
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.routedVia(lab, `${shop}/32`, nodes)
-    const unheard = await withoutReplies(lab)
+    const withoutReply = await withoutReplies(lab)
     if (only === undefined) await sideBySide(t, lab)
-    await oneByOne(t, lab, web, unheard)
+    await oneByOne(t, lab, web, withoutReply)
   } finally {
     await lab.stop()
   }
@@ -45,8 +45,8 @@ async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
       const services = await lab.kube.list("/api/v1/namespaces/default/services")
       const service = services.find(({ metadata }) => metadata.name === "unheard")
       const all = listOf(objectAt(service, "status")["conditions"]).filter(isObject)
-      const said = all.find(({ type, status }) => type === reachable.type && status === reachable.status)
-      return said && textOf(said["message"])
+      const reported = all.find(({ type, status }) => type === reachable.type && status === reachable.status)
+      return reported && textOf(reported["message"])
     })
 }
 
@@ -65,14 +65,19 @@ async function sideBySide(t: ExecutionContext, lab: Lab): Promise<void> {
   t.deepEqual(causes(), expected)
   for (const [name, { line }] of Object.entries(broken)) {
     const one = found.find(({ service }) => service === `default/${name}`)
-    const said = one?.line.replace(/ at \d+\.\d+\.\d+\.\d+/, " at ADDRESS").replace(/node node-\d/, "node NODE")
-    t.is(said, `default/${name} ${line}`)
+    const reported = one?.line.replace(/ at \d+\.\d+\.\d+\.\d+/, " at ADDRESS").replace(/node node-\d/, "node NODE")
+    t.is(reported, `default/${name} ${line}`)
     t.true(one !== undefined && one.fix.length + one.candidates.length > 0, name)
   }
 }
 
 /** Injects and repairs each network fault in turn. */
-async function oneByOne(t: ExecutionContext, lab: Lab, web: string, unheard: () => Promise<string>): Promise<void> {
+async function oneByOne(
+  t: ExecutionContext,
+  lab: Lab,
+  web: string,
+  withoutReply: () => Promise<string>,
+): Promise<void> {
   const name = await actions.arpAnswerer(lab, web)
   const leader = hostOf(lab.layout, name)
   const other = lab.layout.nodes.find((node) => node !== leader) ?? leader
@@ -82,7 +87,7 @@ async function oneByOne(t: ExecutionContext, lab: Lab, web: string, unheard: () 
     const { service, cause, line, from, inject, repair } = injected
     // The last faults end the programs that would notice anything.
     if (repair === undefined && service === "late")
-      t.regex(await unheard(), /^default\/unheard does not answer at [\d.]+: the ARP replies of node-\d are /)
+      t.regex(await withoutReply(), /^default\/unheard does not answer at [\d.]+: the ARP replies of node-\d are /)
     const began = performance.now()
     const known = wrong.length
     let found: Diagnosis | undefined

@@ -152,13 +152,13 @@ async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
   const gateway = await podGateway(lab.kube.url, "a-token")
   const kubeconfigFile = `${temporaryDirectory()}/kubeconfig`
   fs.writeFileSync(kubeconfigFile, kubeconfig(gateway.url, { user: { token: "a-token" } }))
-  const ask = () => diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: systemNamespace })
+  const runDiagnose = () => diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: systemNamespace })
   try {
-    const [without] = await ask()
+    const [without] = await runDiagnose()
     t.is(without?.state, "unknown")
     t.regex(without?.line ?? "", /the network was not probed .*you may not forward ports to Pods of metallb-system/)
     for (const { name } of lab.layout.nodes) gateway.forwards.set(`speaker-${name}`, debugSocket(lab.layout, name))
-    const [found] = await ask()
+    const [found] = await runDiagnose()
     t.is(found?.state, "works", found?.line)
   } finally {
     await gateway.close()

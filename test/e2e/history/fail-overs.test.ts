@@ -21,27 +21,27 @@ live("the history records the node and time of three fail-overs, and survives ki
   const ip = await addService(lab, "web")
   const client = probe(lab, ip)
   t.teardown(() => client.stop())
-  await calm(lab)
+  await waitForSteadyState(lab)
   const leader = await until("an answer", 30_000, async () => client.now())
   for (let i = 0; i < 3; i++) {
     await lab.processes.kill(leader)
     await until("another node to answer", 30_000, async () => (client.now() === leader ? undefined : true))
     lab.startSpeaker(leader)
     await until("the leader to answer again", 60_000, async () => (client.now() === leader ? true : undefined))
-    await calm(lab)
+    await waitForSteadyState(lab)
   }
   agrees(t, client, ip, await history(lab, ip))
 
   for (const { name } of lab.layout.nodes) await lab.processes.kill(name)
   for (const { name } of lab.layout.nodes) lab.startSpeaker(name)
-  await calm(lab)
+  await waitForSteadyState(lab)
   agrees(t, client, ip, await history(lab, ip))
   const { code, out } = await troupe(["history", ip, "--lab", lab.layout.name]).ended
   t.is(code, 0, out)
   t.regex(out, new RegExp(` takes over ${ip} from ${leader}: .*its speaker has died`))
 })
 
-async function calm(lab: Lab): Promise<void> {
+async function waitForSteadyState(lab: Lab): Promise<void> {
   await until("all speakers to hear each other", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
@@ -62,15 +62,15 @@ async function history(lab: Lab, ip: string): Promise<readonly SourcedEntry[]> {
  * Asserts that the history has each change that the client saw: a take-over within 100 ms, and a return within 300 ms.
  * A return is recorded when it is decided, before the layer 2 thread has applied it.
  */
-function agrees(t: ExecutionContext, client: Prober, ip: string, told: readonly SourcedEntry[]): void {
+function agrees(t: ExecutionContext, client: Prober, ip: string, entries: readonly SourcedEntry[]): void {
   const wallMs = Date.now() - monotonicMs()
-  const answers = (atMs: number) => reconstructState(told, atMs).addresses.get(ip)?.layer2
-  const moves = told.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
+  const answers = (atMs: number) => reconstructState(entries, atMs).addresses.get(ip)?.layer2
+  const moves = entries.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
   // When a leader returns, both nodes answer until the hand-over ends. Its first reply counts.
-  const lasting = client.changes.filter(({ atMs }, i) => (client.changes[i + 1]?.atMs ?? Infinity) - atMs > 200)
-  const changes = lasting.filter(({ node }, i) => i > 0 && node !== lasting[i - 1]?.node)
+  const stableChanges = client.changes.filter(({ atMs }, i) => (client.changes[i + 1]?.atMs ?? Infinity) - atMs > 200)
+  const changes = stableChanges.filter(({ node }, i) => i > 0 && node !== stableChanges[i - 1]?.node)
   const offMs = changes.map((change, i) => {
-    const sinceMs = changes[i - 1]?.atMs ?? lasting[0]?.atMs ?? 0
+    const sinceMs = changes[i - 1]?.atMs ?? stableChanges[0]?.atMs ?? 0
     const { atMs, node } = client.changes.find((one) => one.atMs > sinceMs && one.node === change.node) ?? change
     const near = moves.filter((move) => answers(move.atMs) === node).map((move) => Math.abs(move.atMs - atMs - wallMs))
     return Math.min(...near)

@@ -38,21 +38,19 @@ test("three speakers and two busy programs share one CPU without starvation", as
       hogs.push(spawn("timeout", ["60", "sh", "-c", "while :; do :; done"], { stdio: "ignore" }))
     const pids = lab.layout.nodes.map(({ name }) => lab.processes.pid(name))
     const [fromNs, fromMs] = [realTimeNs(pids), performance.now()]
-    let longestMs = 0
+    let maxMs = 0
     // Addresses come and go, so that there is something to announce and garbage to collect.
     for (let round = 0; performance.now() < fromMs + 15_000; round++) {
       await lab.kube.apply(service(`other-${round % 15}`))
       const startedMs = performance.now()
       await once(spawn("true"), "exit")
-      longestMs = Math.max(longestMs, performance.now() - startedMs)
+      maxMs = Math.max(maxMs, performance.now() - startedMs)
       await setTimeout(50)
     }
     const share = (realTimeNs(pids) - fromNs) / 1e6 / (performance.now() - fromMs)
-    t.log(
-      `real-time threads had ${(100 * share).toFixed(1)} % of the processor; a program took ${longestMs.toFixed(0)} ms`,
-    )
+    t.log(`real-time threads had ${(100 * share).toFixed(1)} % of the processor; a program took ${maxMs.toFixed(0)} ms`)
     t.true(share < 0.3)
-    t.true(longestMs < 2000)
+    t.true(maxMs < 2000)
     await answered(lab, ip)
   } finally {
     for (const hog of hogs) hog.kill()

@@ -48,8 +48,8 @@ test("no new request is lost under load when the leader is drained and its succe
     t.is(await arpAnswerer(lab, ip, { not: next }), third)
     await setTimeout(500)
 
-    const { requests: count, failed, failures, cut, longestGapMs, by } = await requests.end()
-    t.log(`${count} requests, ${cut} open while it moved, longest gap ${Math.round(longestGapMs)} ms`)
+    const { requests: count, failed, failures, cut, maxGapMs, by } = await requests.end()
+    t.log(`${count} requests, ${cut} open while it moved, longest gap ${Math.round(maxGapMs)} ms`)
     t.deepEqual([failed, failures], [0, {}])
     t.true(count >= 100, `${count} requests`)
     t.deepEqual(Object.keys(by), [leader, next, third], "in this order")

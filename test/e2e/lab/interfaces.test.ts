@@ -25,8 +25,8 @@ const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
   "node-4": ["eth1"],
 }
 
-const beside = metallb === undefined ? "" : ", beside MetalLB's speakers"
-test(`after a take-over, the address is answered only on the interfaces of its advertisement${beside}`, async (t) => {
+const titleSuffix = metallb === undefined ? "" : ", beside MetalLB's speakers"
+test(`after a take-over, the address is answered only on the interfaces of its advertisement${titleSuffix}`, async (t) => {
   t.timeout(420_000)
   const lab = await startLab(layout(`interfaces${process.pid}`, 4), { report: () => undefined })
   try {
@@ -106,13 +106,13 @@ function leaderBy(answers: Answers): string | undefined {
 }
 
 async function answersFor({ layout }: Lab, ip: string, macs: ReadonlyMap<string, string>): Promise<Answers> {
-  const asked = segments.map(async (segment) => {
+  const probes = segments.map(async (segment) => {
     const arping = ["arping", "-i", segment, "-c", "1", "-W", "0.3", ip]
     const { out } = await run("ip", ["netns", "exec", layout.client.namespace, ...arping])
     const nodes = [...out.matchAll(/from ([0-9a-f:]{17})/g)].map(([, mac = ""]) => macs.get(mac) ?? mac)
     return [...new Set(nodes)].sort().map((node) => ({ node, segment }))
   })
-  return (await Promise.all(asked)).flat()
+  return (await Promise.all(probes)).flat()
 }
 
 /** `eth1` in the client and in each node. */

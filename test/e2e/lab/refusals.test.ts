@@ -79,13 +79,13 @@ test("without CAP_NET_ADMIN the lab uses a user namespace, and its page and API 
 })
 
 test("invalid options are reported", async (t) => {
-  for (const [args, sentence] of [
+  for (const [args, message] of [
     [["--script", "tragedy"], /Unknown script "tragedy". Available: demo./],
     [["--nodes", "many"], /--nodes takes a number from 1 to 9/],
     [["--name", "../x"], /use lowercase letters, digits and dashes/],
   ] as const) {
     const { code, out } = await troupe(["lab", ...args]).ended
-    t.regex(out, sentence)
+    t.regex(out, message)
     t.is(code, 1)
   }
 })

@@ -49,14 +49,14 @@ interface Owned {
   readonly ownerReferences?: readonly { readonly kind: string; readonly name: string }[]
 }
 
-interface Said {
+interface ObjectStatus {
   readonly node?: string
   readonly serviceName?: string
   readonly peers?: readonly string[]
 }
 
-const statuses = async (lab: Lab, plural: string): Promise<Said[]> =>
-  (await objects(lab, plural)).map(({ status }) => (status ?? {}) as Said)
+const statuses = async (lab: Lab, plural: string): Promise<ObjectStatus[]> =>
+  (await objects(lab, plural)).map(({ status }) => (status ?? {}) as ObjectStatus)
 
 const layer2 = async (lab: Lab): Promise<string> =>
   (await statuses(lab, "servicel2statuses")).map(({ node, serviceName }) => `${serviceName}@${node}`).join()

@@ -20,7 +20,7 @@ let lab: Lab
 let prober: Prober
 let leader: string
 
-async function calm(): Promise<void> {
+async function waitForSteadyState(): Promise<void> {
   await until("all speakers to hear each other", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
@@ -31,12 +31,12 @@ async function calm(): Promise<void> {
   await setTimeout(1500)
 }
 
-async function begin(): Promise<void> {
-  if (lab !== undefined) return calm()
+async function ensureLab(): Promise<void> {
+  if (lab !== undefined) return waitForSteadyState()
   lab = await startLab(layout(`liveness-${process.pid}`, 3), { report: () => undefined })
   await applyConfiguration(lab)
   prober = probe(lab, await addService(lab, "web"))
-  await calm()
+  await waitForSteadyState()
   leader = await until("an answer", 30_000, async () => prober.now())
 }
 
@@ -74,20 +74,20 @@ async function fails(how: () => Promise<void> | void): Promise<{ readonly tookMs
 
 live("after kill -9, a link failure or SIGSTOP, the standby answers before gossip notices", async (t) => {
   t.timeout(5 * minutes)
-  await begin()
+  await ensureLab()
   const killed = await fails(async () => void (await lab.processes.kill(leader)))
   t.true(killed.tookMs < beforeGossipMs, `${killed.tookMs}`)
   t.deepEqual(killed.causes, ["process-dead"])
   lab.startSpeaker(leader)
 
-  await calm()
+  await waitForSteadyState()
   const port = (state: string) => ipBatch(lab.layout.switch.namespace, [`link set ${leader} ${state}`])
   const down = await fails(() => port("down"))
   await port("up")
   t.true(down.tookMs < beforeGossipMs, `${down.tookMs}`)
   t.deepEqual(down.causes, ["node-gone"])
 
-  await calm()
+  await waitForSteadyState()
   const pid = lab.processes.pid(leader) ?? 0
   const stopped = await fails(() => void process.kill(pid, "SIGSTOP"))
   process.kill(pid, "SIGCONT")
@@ -101,7 +101,7 @@ live(
   "in a gossip partition on an intact segment, the leader stays and an Event names both nodes and MACs",
   async (t) => {
     t.timeout(5 * minutes)
-    await begin()
+    await ensureLab()
     const taken = logged("takeOver").length
     const { address } = hostOf(lab.layout, leader)
     for (const { name, namespace } of lab.layout.nodes) {

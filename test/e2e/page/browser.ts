@@ -15,16 +15,16 @@ export async function startBrowser(): Promise<Browser> {
 export async function open(
   browser: Browser,
   address: string,
-  faults: string[],
-  look: { readonly width: number; readonly dark?: boolean } = { width: 1280 },
+  pageErrors: string[],
+  viewOptions: { readonly width: number; readonly dark?: boolean } = { width: 1280 },
 ): Promise<Page> {
-  const { width, dark = false } = look
+  const { width, dark = false } = viewOptions
   const page = await browser.newPage({
     viewport: { width, height: width < 700 ? 844 : 860 },
     colorScheme: dark ? "dark" : "light",
   })
-  page.on("console", (message) => faults.push(message.text()))
-  page.on("pageerror", (error) => faults.push(error.message))
+  page.on("console", (message) => pageErrors.push(message.text()))
+  page.on("pageerror", (error) => pageErrors.push(error.message))
   await page.goto(address)
   return page
 }

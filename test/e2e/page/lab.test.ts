@@ -35,8 +35,8 @@ test("the page shows an address move with its history, explains a Service, and f
       const options = { lab: name, troupeNamespace: systemNamespace, port: 0, experiments: createExperiments(lab) }
       runDashboard(options, resolve, closed.signal).catch(reject)
     })
-    const faults: string[] = []
-    const page = await open(browser, address, faults)
+    const pageErrors: string[] = []
+    const page = await open(browser, address, pageErrors)
     const at = (node: string) => page.locator(`[data-node=${node}] [data-ip="${ipv4}"]`)
     await at(leader).waitFor()
     await page.getByText("4/4 Services announced").waitFor()
@@ -90,7 +90,7 @@ test("the page shows an address move with its history, explains a Service, and f
       return different.length >= planned.length && different
     })
     t.deepEqual(changed, planned)
-    t.deepEqual(faults, [])
+    t.deepEqual(pageErrors, [])
   } finally {
     closed.abort()
     await browser.close()

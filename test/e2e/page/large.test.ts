@@ -11,21 +11,26 @@ import { productionHistory, productionModel } from "../../support/dashboard/prod
 
 const test = labTest("chromium")
 
-const home = "metallb-system"
+const installNamespace = "metallb-system"
 const nodes = Array.from({ length: 100 }, (_, i) => `node-${String(i + 1).padStart(3, "0")}`)
 const hostile = "<img src=x onerror=alert(1)>"
 
 /** 10,000 Services on 100 nodes, as an API server gives them. */
 function* largeCluster(): Iterable<JsonObject> {
   const spec = { addresses: ["10.2.0.0/16"] }
-  yield { apiVersion: "metallb.io/v1beta1", kind: "IPAddressPool", metadata: { name: "office", namespace: home }, spec }
+  yield {
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    metadata: { name: "office", namespace: installNamespace },
+    spec,
+  }
   for (const [i, name] of nodes.entries()) {
     const address = { type: "InternalIP", address: `10.1.0.${i + 1}` }
     yield { apiVersion: "v1", kind: "Node", metadata: { name }, status: { addresses: [address] } }
     yield {
       apiVersion: "v1",
       kind: "Pod",
-      metadata: { name: `speaker-${name}`, namespace: home, labels: { component: "speaker" } },
+      metadata: { name: `speaker-${name}`, namespace: installNamespace, labels: { component: "speaker" } },
       spec: { nodeName: name },
       status: { phase: "Running", conditions: [{ type: "Ready", status: "True" }] },
     }
@@ -48,7 +53,7 @@ function* largeCluster(): Iterable<JsonObject> {
 const answeredBy = (service: number, node: string): JsonObject => ({
   apiVersion: "metallb.io/v1beta1",
   kind: "ServiceL2Status",
-  metadata: { name: `l2-${service}`, namespace: home },
+  metadata: { name: `l2-${service}`, namespace: installNamespace },
   status: { node, serviceName: `service-${service}`, serviceNamespace: "default" },
 })
 
@@ -59,17 +64,17 @@ const pixelsAFrame = 800
 
 test("10,000 Services on 100 nodes render within 2 s, a change within 200 ms, and scrolling is smooth", async (t) => {
   t.timeout(120_000)
-  const objects = new Map(objectSet(largeCluster(), home))
+  const objects = new Map(objectSet(largeCluster(), installNamespace))
   const around = { answering: new Map(), subnets: new Map(nodes.map((name) => [name, ["10.1.0.0/24"]])) }
   const updates = startUpdates(() =>
-    buildViewModel(objects, { cluster: "large", home, loadBalancerClass: "", atMs: 0, ...around }),
+    buildViewModel(objects, { cluster: "large", home: installNamespace, loadBalancerClass: "", atMs: 0, ...around }),
   )
   updates.touch()
   const [dashboard, browser] = [await serveDashboard({ ...noContent, model: updates.after }, 0), await startBrowser()]
-  const faults: string[] = []
+  const pageErrors: string[] = []
   try {
     await updates.after("")
-    const page = await open(browser, "about:blank", faults)
+    const page = await open(browser, "about:blank", pageErrors)
     const worked = await workMeter(page)
     const beforeMs = (await worked()).all
     await page.goto(dashboard.address)
@@ -84,7 +89,7 @@ test("10,000 Services on 100 nodes render within 2 s, a change within 200 ms, an
     await row.waitFor()
     const changedMs = (await worked()).all
     for (const node of nodes.slice(50, 50 + changes)) {
-      objects.set(`ServiceL2Status ${home}/l2-4242`, answeredBy(4242, node))
+      objects.set(`ServiceL2Status ${installNamespace}/l2-4242`, answeredBy(4242, node))
       updates.touch()
       await row.filter({ hasText: node }).waitFor()
     }
@@ -104,18 +109,18 @@ test("10,000 Services on 100 nodes render within 2 s, a change within 200 ms, an
     }
     await rows.evaluate((table) => table.scrollTo(0, table.scrollHeight))
     await page.getByText("service-9999", { exact: true }).waitFor()
-    const longestMs = Math.max(...frameMs)
+    const maxMs = Math.max(...frameMs)
 
     const work = {
       "the first model": openingMs,
       "a change": changeMs,
-      "the longest frame while scrolling": longestMs,
+      "the longest frame while scrolling": maxMs,
     }
     for (const [what, ms] of Object.entries(work)) t.log(`${what}: ${ms.toFixed(0)} ms of work`)
     t.true(openingMs < 2_000)
     t.true(changeMs < 200)
     t.true(frameMs.filter((ms) => ms > 50).length <= 1, "the garbage collector may come once")
-    t.deepEqual(faults, [])
+    t.deepEqual(pageErrors, [])
   } finally {
     updates.stop()
     await browser.close()
@@ -137,8 +142,8 @@ test("with 150 Services, the problems and all 12 nodes fit the first screen, and
     await browser.close()
     await dashboard.close()
   })
-  const faults: string[] = []
-  const page = await open(browser, dashboard.address, faults)
+  const pageErrors: string[] = []
+  const page = await open(browser, dashboard.address, pageErrors)
   await page.getByRole("banner").getByText("19/24 BGP sessions up").waitFor()
   const edges = (selector: string) =>
     page.locator(selector).evaluateAll((all) => all.map((one) => one.getBoundingClientRect().bottom))
@@ -173,5 +178,5 @@ test("with 150 Services, the problems and all 12 nodes fit the first screen, and
       t.deepEqual(await accessibilityViolations(page), [], `${view}, ${colorScheme}`)
     }
   }
-  t.deepEqual(faults, [])
+  t.deepEqual(pageErrors, [])
 })

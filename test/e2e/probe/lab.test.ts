@@ -27,22 +27,26 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     const shop = await actions.addService(lab, "shop", "routed")
     await actions.routedVia(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
     const leader = await actions.arpAnswerer(lab, web)
-    const [asker = "", other = ""] = ["node-1", "node-2", "node-3"].filter((name) => name !== leader)
+    const [requester = "", other = ""] = ["node-1", "node-2", "node-3"].filter((name) => name !== leader)
     const macOf = (node: string) => [...lab.macs].find(([, name]) => name === node)?.[0]
     const macs = (replies: readonly { readonly mac: string }[]) => new Set(replies.map(({ mac }) => mac))
 
-    const found = await see(lab, asker, "default/web", "answerers")
+    const found = await see(lab, requester, "default/web", "answerers")
     for (const address of [web, web6]) {
       const answers = found.find((one) => one.address === address)
       t.like(answers, { interface: "eth0", byUnicast: undefined })
       t.deepEqual([...macs(answers?.byBroadcast.replies ?? [])], [macOf(leader)])
     }
-    const asking = await see(lab, leader, "default/web", "clients")
-    t.deepEqual([...new Set(asking.map(({ client }) => client))], [lab.layout.client.address])
-    t.like((await see(lab, asker, "default/web", "ingress"))[0], { outcome: "accepted", port: 80, mac: macOf(leader) })
-    const [brought] = await see(lab, asker, "default/shop", "routers")
+    const clientsProbe = await see(lab, leader, "default/web", "clients")
+    t.deepEqual([...new Set(clientsProbe.map(({ client }) => client))], [lab.layout.client.address])
+    t.like((await see(lab, requester, "default/web", "ingress"))[0], {
+      outcome: "accepted",
+      port: 80,
+      mac: macOf(leader),
+    })
+    const [brought] = await see(lab, requester, "default/shop", "routers")
     t.true(brought?.outcome === "accepted" || brought?.outcome === "came-back", JSON.stringify(brought))
-    const healthy = await see(lab, asker, "default/web", "endpoints")
+    const healthy = await see(lab, requester, "default/web", "endpoints")
     t.deepEqual(
       [healthy.endpoints.length, new Set(healthy.endpoints.map(({ outcome }) => outcome))],
       [6, new Set(["accepted"])],
@@ -62,16 +66,16 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     const [lost] = await see(lab, other, "default/web", "answerers")
     t.deepEqual([lost?.byBroadcast.replies, lost?.byUnicast], [[], { requestsSent: 1, replies: [] }])
     t.deepEqual([...macs(lost?.forNodeAddress?.replies ?? [])], [macOf(leader)])
-    const [unheard] = await see(lab, leader, "default/web", "requestsHeard")
+    const [withoutReply] = await see(lab, leader, "default/web", "requestsHeard")
     t.like(
-      unheard?.probes.find(({ mac }) => mac === macOf(other)),
+      withoutReply?.probes.find(({ mac }) => mac === macOf(other)),
       { byBroadcast: 1, toThisNodeAlone: 1, repliesSent: 2 },
     )
     await nft(lab, "switch", "delete table bridge t")
 
     // Another host has the address, too.
     await inside(lab, "client", "ip", "addr", "add", `${web}/32`, "dev", "eth0")
-    const [double] = await see(lab, asker, "default/web", "answerers")
+    const [double] = await see(lab, requester, "default/web", "answerers")
     t.is(macs(double?.byBroadcast.replies ?? []).size, 2)
     t.true(double?.byBroadcast.replies.some(({ node }) => node === undefined))
     await inside(lab, "client", "ip", "addr", "del", `${web}/32`, "dev", "eth0")
@@ -79,7 +83,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     // Proxy ARP on the router answers only requests that have a sender address.
     await inside(lab, "router", "ip", "route", "add", `${web}/32`, "dev", "wan")
     await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=1")
-    const [proxied] = await see(lab, asker, "default/web", "answerers")
+    const [proxied] = await see(lab, requester, "default/web", "answerers")
     t.deepEqual(new Set(proxied?.byBroadcast.replies.map(({ node }) => node)), new Set([leader, undefined]))
     await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=0")
 
@@ -91,18 +95,18 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
       }
     }`
     await nft(lab, leader, filter("tcp dport 80 reject with tcp reset"))
-    t.like((await see(lab, asker, "default/web", "ingress"))[0], { outcome: "refused" })
-    const refusing = await see(lab, asker, "default/web", "endpoints")
+    t.like((await see(lab, requester, "default/web", "ingress"))[0], { outcome: "refused" })
+    const refusing = await see(lab, requester, "default/web", "endpoints")
     t.is(refusing.endpoints.find(({ node }) => node === leader)?.outcome, "refused")
     await nft(lab, leader, `flush chain inet t c; add rule inet t c tcp dport 80 drop`)
-    t.like((await see(lab, asker, "default/web", "ingress"))[0], { outcome: "silent" })
-    const silent = await see(lab, asker, "default/web", "endpoints")
+    t.like((await see(lab, requester, "default/web", "ingress"))[0], { outcome: "silent" })
+    const silent = await see(lab, requester, "default/web", "endpoints")
     t.is(silent.endpoints.find(({ node }) => node === leader)?.outcome, "silent")
     await nft(lab, leader, "delete table inet t")
 
     // The router has no route to the Service.
     await inside(lab, "router", "ip", "route", "add", "unreachable", `${shop}/32`, "metric", "1")
-    const [unrouted] = await see(lab, asker, "default/shop", "routers")
+    const [unrouted] = await see(lab, requester, "default/shop", "routers")
     t.like(unrouted, { outcome: "unreachable", peer: "router", unreachable: { by: lab.layout.router.address } })
 
     // The return route uses another interface.
@@ -130,8 +134,11 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     })
 
     // The router expects a password from one node.
-    t.like((await see(lab, asker, "default/shop", "sessions")).sessions[0], { state: "established", peer: "router" })
-    const { address } = lab.layout.nodes.find(({ name }) => name === asker) ?? { address: "" }
+    t.like((await see(lab, requester, "default/shop", "sessions")).sessions[0], {
+      state: "established",
+      peer: "router",
+    })
+    const { address } = lab.layout.nodes.find(({ name }) => name === requester) ?? { address: "" }
     const configuration = `${lab.layout.directory}/bird.conf`
     const text = fs.readFileSync(configuration, "utf8")
     const closed = text.replace(`neighbor ${address} as`, `password "other";\n  neighbor ${address} as`)
@@ -142,7 +149,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
       "the session to be lost",
       20_000,
       async () => {
-        const [one] = (await see(lab, asker, "default/shop", "sessions")).sessions
+        const [one] = (await see(lab, requester, "default/shop", "sessions")).sessions
         return one?.state === "established" ? undefined : one
       },
       500,

@@ -99,8 +99,8 @@ export const addressScenarios: readonly Scenario[] = [
         "Warning deprecatedAnnotation: Service uses deprecated annotation metallb.universe.tf/loadBalancerIPs",
       )
       await gets("field", ["192.0.2.5"])
-      const failed = (name: string, why: string) =>
-        event(name, `Warning AllocationFailed: Failed to allocate IP for "troupe-apps/${name}": ${why}`)
+      const failed = (name: string, reason: string) =>
+        event(name, `Warning AllocationFailed: Failed to allocate IP for "troupe-apps/${name}": ${reason}`)
       await failed("outside", '["192.0.2.99"] is not allowed in config')
       await failed("unreadable", 'invalid metallb.io/loadBalancerIPs: "192.0.2.x"')
       await failed("twice", "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP")

@@ -76,10 +76,10 @@ export class ScenarioCluster {
   }
 
   readonly kubectl = (line: string | readonly string[], input?: string): Promise<RunResult> => {
-    const words = typeof line === "string" ? line.split(" ") : line
+    const args = typeof line === "string" ? line.split(" ") : line
     const own = ["--kubeconfig", this.server.kubeconfig, "--cache-dir", path.join(this.directory, "kubectl-cache")]
     const options = omitUndefined({ timeoutMs, input })
-    return run(process.env["KUBECTL"] || "kubectl", [...own, ...words], options)
+    return run(process.env["KUBECTL"] || "kubectl", [...own, ...args], options)
   }
 
   /** The same, and it must succeed: what it printed. */
@@ -137,12 +137,12 @@ export class ScenarioCluster {
     )
 
   /** Waits until it is told why it has no address, or keeps one against its wish: `reason: message`. */
-  readonly waitForFailure = async (name: string, why: RegExp, namespace = apps): Promise<ServiceView> =>
+  readonly waitForFailure = async (name: string, reason: RegExp, namespace = apps): Promise<ServiceView> =>
     this.#until(
       name,
       namespace,
-      `to have the condition ${why}`,
-      (now) => now.condition.startsWith("False ") && why.test(now.condition),
+      `to have the condition ${reason}`,
+      (now) => now.condition.startsWith("False ") && reason.test(now.condition),
     )
 
   readonly waitForCondition = async (name: string, what: RegExp, namespace = apps): Promise<ServiceView> =>
@@ -184,8 +184,8 @@ export class ScenarioCluster {
   readonly troupe = (...args: readonly string[]): Promise<RunResult> =>
     new Promise((resolve) => {
       const line = [main, ...args, "--kubeconfig", this.server.kubeconfig]
-      execFile(process.execPath, line, { timeout: timeoutMs }, (error, out, said) =>
-        resolve({ code: error ? (typeof error.code === "number" ? error.code : 127) : 0, out, error: said }),
+      execFile(process.execPath, line, { timeout: timeoutMs }, (error, out, output) =>
+        resolve({ code: error ? (typeof error.code === "number" ? error.code : 127) : 0, out, error: output }),
       )
     })
 

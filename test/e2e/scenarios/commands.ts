@@ -66,10 +66,10 @@ export const commandScenarios: readonly Scenario[] = [
       t.is(bad.code, 2)
       const { valid, findings } = JSON.parse(bad.out) as { valid: boolean; findings: readonly { text: string }[] }
       t.false(valid)
-      const said = findings.map(({ text }) => text).join("\n")
-      t.regex(said, /CIDR "192\.0\.2\.128\/25" in pool "q" overlaps with already defined CIDR "192\.0\.2\.0\/24"/)
-      t.regex(said, /invalid CIDR "nonsense" in pool "r"/)
-      t.regex(said, /parsing community "x"/)
+      const text = findings.map(({ text }) => text).join("\n")
+      t.regex(text, /CIDR "192\.0\.2\.128\/25" in pool "q" overlaps with already defined CIDR "192\.0\.2\.0\/24"/)
+      t.regex(text, /invalid CIDR "nonsense" in pool "r"/)
+      t.regex(text, /parsing community "x"/)
     },
   },
   {

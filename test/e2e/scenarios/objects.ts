@@ -33,13 +33,13 @@ export interface ServiceOptions {
 
 export function service(name: string, options: ServiceOptions = {}): JsonObject {
   const { namespace = apps, labels = {}, metallbAnnotations = {}, annotations = {}, spec = {} } = options
-  const asked = Object.fromEntries(
+  const prefixed = Object.fromEntries(
     Object.entries(metallbAnnotations).map(([key, value]) => [`metallb.io/${key}`, value]),
   )
   return {
     apiVersion: "v1",
     kind: "Service",
-    metadata: { name, namespace, labels, annotations: { ...annotations, ...asked } },
+    metadata: { name, namespace, labels, annotations: { ...annotations, ...prefixed } },
     spec: { type: "LoadBalancer", selector: { app: name }, ports: [{ name: "p80", port: 80 }], ...spec },
   }
 }

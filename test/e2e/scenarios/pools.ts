@@ -118,10 +118,10 @@ export const poolScenarios: readonly Scenario[] = [
       t.is(await stale(cluster), "0")
       await apply(pool("q", ["192.0.2.4/30"]))
       const { errorSummary, conditions } = await configuration(cluster, "Invalid")
-      const fault =
+      const error =
         'parsing address pool q: CIDR "192.0.2.4/30" in pool "q" overlaps with already defined CIDR "192.0.2.0/29"'
       t.true(String(errorSummary).startsWith("configuration error: "))
-      t.true(String(errorSummary).includes(fault.slice("parsing address pool q: ".length)), String(errorSummary))
+      t.true(String(errorSummary).includes(error.slice("parsing address pool q: ".length)), String(errorSummary))
       t.like((conditions as object[])[0], {
         type: "poolReconcilerValid",
         status: "False",

@@ -23,7 +23,7 @@ export interface RawRequest {
 }
 
 /** One of two servers that are asked the same. */
-export type RawClient = (asked: RawRequest) => Promise<RawResponse>
+export type RawClient = (request: RawRequest) => Promise<RawResponse>
 
 /** By a kubeconfig of ours: a file with the CA, a token. */
 export function rawClientOf(kubeconfig: string): RawClient {
@@ -41,8 +41,8 @@ export function rawClientOf(kubeconfig: string): RawClient {
         ...(token === "" ? {} : { authorization: `Bearer ${token}` }),
         ...(body === undefined ? {} : { "content-type": contentType }),
       }
-      const begin = server.startsWith("https:") ? https.request : http.request
-      const request = begin(`${server}${at}`, omitUndefined({ method, headers, ca }), (response) => {
+      const send = server.startsWith("https:") ? https.request : http.request
+      const request = send(`${server}${at}`, omitUndefined({ method, headers, ca }), (response) => {
         let text = ""
         response.setEncoding("utf8")
         response.on("data", (chunk: string) => {

@@ -133,9 +133,9 @@ export const resourceScenarios: readonly Scenario[] = [
   {
     name: "schemas and CEL rules refuse what is wrong, without a webhook",
     async run(t, { apply, refused, ok }) {
-      const said = await refused(...refusals.map(([object]) => object))
-      for (const [, words] of refusals) t.regex(said, words)
-      t.is(said.split("\n").filter((line) => line.includes(" is invalid")).length, refusals.length)
+      const errors = await refused(...refusals.map(([object]) => object))
+      for (const [, expected] of refusals) t.regex(errors, expected)
+      t.is(errors.split("\n").filter((line) => line.includes(" is invalid")).length, refusals.length)
       const graceful = (enableGracefulRestart: boolean) =>
         bgpPeer("router", { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", enableGracefulRestart })
       await apply(graceful(true))

@@ -18,21 +18,21 @@ requires(kubeApiServerProgram)("the embedded API server responds like a real kub
   t.teardown(real.stop)
   const ours = await embeddedServer()
   t.teardown(ours.stop)
-  const [askReal, askOurs] = [rawClientOf(real.kubeconfig), rawClientOf(ours.kubeconfig)]
+  const [requestReal, requestEmbedded] = [rawClientOf(real.kubeconfig), rawClientOf(ours.kubeconfig)]
   const known = new Counterparts()
   const differing: string[] = []
-  for (const asked of requests) {
-    const [expected, answered] = [await askReal(asked), await askOurs(asked)]
+  for (const request of requests) {
+    const [expected, answered] = [await requestReal(request), await requestEmbedded(request)]
     const here = differences(comparable(expected), comparable(answered), known)
-    differing.push(...here.map((text) => `${asked.method} ${asked.path} ${JSON.stringify(asked.body)}: ${text}`))
+    differing.push(...here.map((text) => `${request.method} ${request.path} ${JSON.stringify(request.body)}: ${text}`))
   }
   t.deepEqual(differing, [])
 })
 
 /** Times are left out, and so is the order of who manages what, which is by time; YAML is compared by what it says. */
 function comparable({ body, ...rest }: RawResponse): unknown {
-  const said: unknown = rest.contentType.includes("yaml") && typeof body === "string" ? parse(body) : body
-  const text = JSON.stringify({ ...rest, body: said })
+  const parsed: unknown = rest.contentType.includes("yaml") && typeof body === "string" ? parse(body) : body
+  const text = JSON.stringify({ ...rest, body: parsed })
   const timeless = text.replaceAll(/"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z"/g, '"<time>"')
   return JSON.parse(timeless, (key, value: unknown) =>
     key === "managedFields" && Array.isArray(value) ? value.toSorted(byManager) : value,
@@ -40,10 +40,10 @@ function comparable({ body, ...rest }: RawResponse): unknown {
 }
 
 function byManager(a: unknown, b: unknown): number {
-  return whose(a) < whose(b) ? -1 : 1
+  return managerKey(a) < managerKey(b) ? -1 : 1
 }
 
-function whose(entry: unknown): string {
+function managerKey(entry: unknown): string {
   const { manager, operation, subresource = "" } = entry as Readonly<Record<string, string>>
   return `${manager} ${operation} ${subresource}`
 }

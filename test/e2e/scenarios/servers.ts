@@ -49,9 +49,15 @@ export async function embeddedServer(): Promise<Server> {
  * neither.
  */
 export async function realServer(): Promise<{ readonly start: () => Promise<Server> } | string> {
-  const given = process.env["TROUPE_TEST_KUBECONFIG"]
-  if (given) {
-    const server: Server = { kind: "given", kubeconfig: given, users: true, callsWebhooks: false, stop: async () => {} }
+  const external = process.env["TROUPE_TEST_KUBECONFIG"]
+  if (external) {
+    const server: Server = {
+      kind: "given",
+      kubeconfig: external,
+      users: true,
+      callsWebhooks: false,
+      stop: async () => {},
+    }
     return { start: async () => server }
   }
   const found = await findApiServerBinaries()

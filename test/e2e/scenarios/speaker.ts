@@ -120,12 +120,12 @@ export const speakerScenarios: readonly Scenario[] = [
           status: objectAt(one, "status"),
           owners: listOf(objectAt(one, "metadata")["ownerReferences"]).map((owner) => objectAt(owner)["name"]),
         }))
-      const [told] = await until("a ServiceL2Status", timeoutMs, async () => {
+      const [reported] = await until("a ServiceL2Status", timeoutMs, async () => {
         const now = await statuses()
         return now.some(({ status }) => status["node"] !== undefined) && now
       })
-      t.like(told?.status, { node: nodeName, serviceName: "web", serviceNamespace: apps })
-      t.deepEqual(told?.owners, ["speaker-1"])
+      t.like(reported?.status, { node: nodeName, serviceName: "web", serviceNamespace: apps })
+      t.deepEqual(reported?.owners, ["speaker-1"])
       t.regex(
         await ok(["get", "servicel2statuses", "-n", installNamespace]),
         new RegExp(`l2-\\S+ +${nodeName} +web +${apps}`),

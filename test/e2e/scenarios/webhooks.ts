@@ -25,7 +25,7 @@ function reachable(documents: readonly JsonObject[], port: number): readonly Jso
   })
 }
 
-async function begin(
+async function startWebhooks(
   cluster: ScenarioCluster,
 ): Promise<{ readonly daemon: Daemon; readonly end: () => Promise<void> }> {
   const { apply, read, request, ok } = cluster
@@ -86,7 +86,7 @@ export const webhookScenarios: readonly Scenario[] = [
     needs: "webhooks",
     async run(t, cluster) {
       const { apply, refused, ok, kubectl, read } = cluster
-      const { end } = await begin(cluster)
+      const { end } = await startWebhooks(cluster)
       try {
         await apply(pool("p", ["192.0.2.0/24"]))
         t.regex(
@@ -139,7 +139,7 @@ export const webhookScenarios: readonly Scenario[] = [
     needs: "webhooks",
     async run(t, cluster) {
       const { ok, read, refused, apply } = cluster
-      const { end } = await begin(cluster)
+      const { end } = await startWebhooks(cluster)
       try {
         const bundles = async () =>
           listOf((await read(configuration))?.["webhooks"])

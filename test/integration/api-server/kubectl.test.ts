@@ -48,9 +48,10 @@ async function user(t: ExecutionContext): Promise<User> {
     rmSync(home, { recursive: true })
   })
   const env = { PATH: process.env["PATH"] ?? "", HOME: home, KUBECONFIG: "/dev/null", EDITOR: "true" }
-  const begin = (line: string) => spawn(kubectl, ["--server", api.url, ...line.split(" ")], { env, stdio: "pipe" })
+  const spawnKubectl = (line: string) =>
+    spawn(kubectl, ["--server", api.url, ...line.split(" ")], { env, stdio: "pipe" })
   const run = async (line: string, input?: unknown): Promise<Output> => {
-    const child = begin(line)
+    const child = spawnKubectl(line)
     const text = { out: "", err: "" }
     child.stdout.on("data", (chunk: Buffer) => (text.out += chunk.toString()))
     child.stderr.on("data", (chunk: Buffer) => (text.err += chunk.toString()))
@@ -67,7 +68,7 @@ async function user(t: ExecutionContext): Promise<User> {
       return out
     },
     start: (line) => {
-      const child = begin(line)
+      const child = spawnKubectl(line)
       let out = ""
       child.stdout.on("data", (chunk: Buffer) => (out += chunk.toString()))
       const closed = once(child, "close")
@@ -180,14 +181,14 @@ live("get supports every output format", async (t) => {
 live("get -w streams changes", async (t) => {
   const { ok, start } = await user(t)
   await ok("apply -f -", web)
-  const watching = start("get svc web -w")
-  await watching.until("<pending>")
+  const watcher = start("get svc web -w")
+  await watcher.until("<pending>")
   await ok('patch svc web --type=json -p [{"op":"add","path":"/metadata/labels/x","value":"y"}]')
   await ok("delete svc web")
-  await watching.until("\nweb")
-  await watching.stop()
+  await watcher.until("\nweb")
+  await watcher.stop()
   t.is(
-    watching
+    watcher
       .out()
       .split("\n")
       .filter((line) => line.startsWith("NAME")).length,

@@ -32,7 +32,7 @@ interface Review {
 
 /** A fake API server that records reviews. Only the user `prometheus` may read /metrics. */
 async function reviewer(t: ExecutionContext) {
-  const asked: Review[] = []
+  const reviews: Review[] = []
   const state = { reviewsForbidden: false, hold: undefined as Promise<void> | undefined }
   const answer = ({ kind, spec }: Review): object => {
     if (kind === "TokenReview") {
@@ -55,7 +55,7 @@ async function reviewer(t: ExecutionContext) {
     }
     request.on("end", () => {
       const review = JSON.parse(body) as Review
-      asked.push(review)
+      reviews.push(review)
       if (state.hold === undefined) respond(review)
       else void state.hold.then(() => respond(review))
     })
@@ -74,7 +74,7 @@ async function reviewer(t: ExecutionContext) {
   const pass = (ms: number) => {
     nowMs += ms
   }
-  return { asked, access, pass, state }
+  return { reviews, access, pass, state }
 }
 
 async function opened(t: ExecutionContext, certDirectory = "") {
@@ -106,7 +106,7 @@ async function opened(t: ExecutionContext, certDirectory = "") {
 }
 
 test("authorized users read the metrics, and others get the reason", async (t) => {
-  const { curl, as, asked } = await opened(t)
+  const { curl, as, reviews } = await opened(t)
   t.deepEqual(await curl("/metrics", ...as("prometheus")), {
     status: 200,
     body: "metallb_allocator_addresses_total 4\n",
@@ -125,7 +125,7 @@ test("authorized users read the metrics, and others get the reason", async (t) =
     body: "Authorization denied for user intruder: may not get /metrics\n",
   })
   t.regex((await curl("/metrics", "-i")).body, /www-authenticate: Bearer/i)
-  const review = asked.find(({ kind }) => kind === "SubjectAccessReview")
+  const review = reviews.find(({ kind }) => kind === "SubjectAccessReview")
   t.deepEqual(review?.spec, {
     user: "prometheus",
     groups: ["scrapers"],
@@ -144,31 +144,31 @@ test("only reading /metrics is allowed, and plain HTTP is not served", async (t)
 })
 
 test("an approval is cached for a minute, a denial for ten seconds", async (t) => {
-  const { access, asked, pass } = await reviewer(t)
+  const { access, reviews, pass } = await reviewer(t)
   const check = (user: string) => access.check(`Bearer token-of-${user}`)
   for (let i = 0; i < 3; i++) t.is((await check("prometheus")).kind, "allowed")
-  t.is(asked.length, 2)
+  t.is(reviews.length, 2)
   for (let i = 0; i < 3; i++) t.is((await check("intruder")).kind, "forbidden")
-  t.is(asked.length, 4)
+  t.is(reviews.length, 4)
   pass(10_001)
   await check("intruder")
   await check("prometheus")
-  t.is(asked.length, 6)
+  t.is(reviews.length, 6)
   pass(50_000)
   await check("prometheus")
-  t.is(asked.length, 8)
+  t.is(reviews.length, 8)
   t.deepEqual(access.counts(), { reviews: 4, remembered: 5, refusedAsBusy: 0, entries: 2 })
 })
 
 test("many distinct tokens exhaust neither memory nor the API server", async (t) => {
-  const { access, asked, state } = await reviewer(t)
+  const { access, reviews, state } = await reviewer(t)
   let release = () => {}
   state.hold = new Promise((resolve) => {
     release = resolve
   })
   const many = Array.from({ length: 20 }, (_, i) => access.check(`Bearer token-of-${i}`))
   const same = Array.from({ length: 5 }, () => access.check("Bearer token-of-0"))
-  await until(() => asked.length === 8, "eight are asked about")
+  await until(() => reviews.length === 8, "eight are asked about")
   release()
   state.hold = undefined
   const kinds = (await Promise.all(many)).map(({ kind }) => kind)
@@ -180,33 +180,33 @@ test("many distinct tokens exhaust neither memory nor the API server", async (t)
 })
 
 test("a flood of invalid tokens does not lock out an authorized client", async (t) => {
-  const { access, asked, pass, state } = await reviewer(t)
+  const { access, reviews, pass, state } = await reviewer(t)
   const prometheus = () => access.check("Bearer token-of-prometheus")
   t.is((await prometheus()).kind, "allowed")
   for (let i = 0; i < 1100; i++) await access.check(`Bearer x${i}`)
-  const before = asked.length
+  const before = reviews.length
   t.is((await prometheus()).kind, "allowed")
-  t.is(asked.length, before, "it is still remembered")
+  t.is(reviews.length, before, "it is still remembered")
 
   pass(60_001)
   let release = () => {}
   state.hold = new Promise((resolve) => {
     release = resolve
   })
-  const strangers = Array.from({ length: 20 }, (_, i) => access.check(`Bearer y${i}`))
+  const unauthorized = Array.from({ length: 20 }, (_, i) => access.check(`Bearer y${i}`))
   const again = prometheus()
   release()
   t.is((await again).kind, "allowed")
-  await Promise.all(strangers)
+  await Promise.all(unauthorized)
 })
 
 test("without permission to create reviews, requests fail, are logged and are not cached", async (t) => {
-  const { curl, as, state, log, asked } = await opened(t)
+  const { curl, as, state, log, reviews } = await opened(t)
   state.reviewsForbidden = true
   const answer = await curl("/metrics", ...as("prometheus"))
   t.deepEqual(answer, { status: 503, body: "Authentication failed\n" })
   await curl("/metrics", ...as("prometheus"))
-  t.is(asked.length, 2)
+  t.is(reviews.length, 2)
   t.is(log.lines.filter((line) => line.includes("cannot create resource tokenreviews")).length, 1)
   t.false(log.lines.join().includes("token-of"))
   state.reviewsForbidden = false

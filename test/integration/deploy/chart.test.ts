@@ -175,11 +175,11 @@ const refused: readonly (readonly [object, string])[] = [
     "frrk8s.secretPassthrough: needs frrk8s.external=true and frrk8s.namespace.",
   ],
 ]
-for (const [values, sentence] of refused) {
+for (const [values, message] of refused) {
   test(`the chart rejects ${JSON.stringify(values)}`, async (t) => {
     const { ok, text } = await template({ values })
     t.false(ok)
-    t.true(text.includes(sentence), text)
+    t.true(text.includes(message), text)
   })
 }
 

@@ -12,16 +12,16 @@ const test = requires(helmProgram)
 const namespace = "metallb-system"
 
 async function cluster(t: ExecutionContext, seeds: readonly JsonObject[] = [], known: typeof definitions = []) {
-  const home = { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } }
-  const server = await startEmbeddedApi({ listen: [{}], definitions: known, seeds: [home, ...seeds] })
+  const installNamespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } }
+  const server = await startEmbeddedApi({ listen: [{}], definitions: known, seeds: [installNamespace, ...seeds] })
   t.teardown(() => server.close())
   return server.url
 }
 
-const configMap = (name: string, home: string, data: JsonObject) => ({
+const configMap = (name: string, installNamespace: string, data: JsonObject) => ({
   apiVersion: "v1",
   kind: "ConfigMap",
-  metadata: { name, namespace: home },
+  metadata: { name, namespace: installNamespace },
   data,
 })
 

@@ -59,15 +59,15 @@ test("the chart's archive has the version of the package, and the same bytes eac
 
 test("the command runs where npm installs it, from any directory", async (t) => {
   const directory = temporaryDirectory()
-  const home = path.join(directory, "lib/node_modules/troupe")
+  const packageDirectory = path.join(directory, "lib/node_modules/troupe")
   await unpack(await commandArchive(project), path.join(directory, "unpacked"))
-  fs.mkdirSync(path.dirname(home), { recursive: true })
-  fs.renameSync(path.join(directory, "unpacked/package"), home)
+  fs.mkdirSync(path.dirname(packageDirectory), { recursive: true })
+  fs.renameSync(path.join(directory, "unpacked/package"), packageDirectory)
   const run = (program: string, ...args: readonly string[]) =>
-    promisify(execFile)(process.execPath, [path.join(home, "bin", program), ...args], { cwd: "/" })
+    promisify(execFile)(process.execPath, [path.join(packageDirectory, "bin", program), ...args], { cwd: "/" })
   t.is((await run("troupe.mjs", "version", "--client")).stdout, `troupe  ${version}\n`)
   t.is((await run("kubectl_complete-troupe.mjs", "sta")).stdout, "status\n")
-  const licences = fs.readFileSync(path.join(home, "THIRD-PARTY-LICENSES.txt"), "utf8")
+  const licences = fs.readFileSync(path.join(packageDirectory, "THIRD-PARTY-LICENSES.txt"), "utf8")
   for (const name of ["commander", "nact", "preact", "re2js", "pprof-format", "@kubernetes/client-node"]) {
     t.regex(licences, new RegExp(`^${name} \\d.*\\n-+\\n\\s*[^\\s-]`, "m"))
   }

@@ -26,7 +26,7 @@ type Message = BfdReport | { readonly kind: "started"; readonly bfd: ActorRef<Bf
 
 const idFor = ({ peer, local }: Watched) => ({ peer, local, multihop: false })
 
-export function watch(all: readonly Watched[], tell: (paths: BfdPathStates) => void): BfdMonitor {
+export function watch(all: readonly Watched[], onPaths: (paths: BfdPathStates) => void): BfdMonitor {
   const silent = (): void => {}
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
   const system = startSystem({ name: "bfd", environment: realEnvironment(), log })
@@ -53,7 +53,7 @@ export function watch(all: readonly Watched[], tell: (paths: BfdPathStates) => v
           if (found === undefined) return []
           return [[one.name, { losses: found.counters.pathLosses, up: found.state === "up" }] as const]
         })
-        tell(Object.fromEntries(paths))
+        onPaths(Object.fromEntries(paths))
       }
       return undefined
     },

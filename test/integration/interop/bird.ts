@@ -10,7 +10,7 @@ import type { Neighbour, Router, SeenRoute } from "./router.ts"
 export function birdRouter(site: Site): Router {
   const at = (name: string): string => path.join(site.directory, name)
   let child: ChildProcess | undefined
-  const ask = (...command: string[]): string =>
+  const query = (...command: string[]): string =>
     spawnSync("birdc", ["-s", at("ctl"), ...command], { encoding: "utf8" }).stdout
 
   return {
@@ -20,17 +20,17 @@ export function birdRouter(site: Site): Router {
     async start(neighbours) {
       writeFileSync(at("bird.conf"), configuration(site, neighbours))
       child = start(site, "bird", ["-f", "-c", at("bird.conf"), "-s", at("ctl"), "-P", at("pid")])
-      await until("BIRD answers", () => ask("show", "status").includes("up and running"))
+      await until("BIRD answers", () => query("show", "status").includes("up and running"))
     },
-    route: (prefix) => routeIn(ask("show", "route", "all", prefix), prefix),
+    route: (prefix) => routeIn(query("show", "route", "all", prefix), prefix),
     count(family) {
       const table = family === "ipv4" ? "master4" : "master6"
-      return Number(/^(\d+) of/m.exec(ask("show", "route", "table", table, "count"))?.[1] ?? -1)
+      return Number(/^(\d+) of/m.exec(query("show", "route", "table", table, "count"))?.[1] ?? -1)
     },
-    requestRefresh: ({ name }) => void ask("reload", "in", name),
-    disable: ({ name }, words) => void ask("disable", name, `"${words}"`),
-    describe: ({ name }) => ask("show", "protocols", "all", name),
-    bfdUp: ({ ourAddress }) => new RegExp(`^${ourAddress}\\s.*\\sUp\\s`, "m").test(ask("show", "bfd", "sessions")),
+    requestRefresh: ({ name }) => void query("reload", "in", name),
+    disable: ({ name }, words) => void query("disable", name, `"${words}"`),
+    describe: ({ name }) => query("show", "protocols", "all", name),
+    bfdUp: ({ ourAddress }) => new RegExp(`^${ourAddress}\\s.*\\sUp\\s`, "m").test(query("show", "bfd", "sessions")),
     signal: (signal) => void child?.kill(signal),
     async stop() {
       child?.kill("SIGTERM")

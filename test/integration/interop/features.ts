@@ -188,12 +188,12 @@ const routes: readonly Feature[] = [
     async check(session) {
       await arrives(session, "ipv4", () => true)
       const before = session.report()
-      const asked = before?.messages?.received.routeRefreshes ?? 0
+      const refreshesBefore = before?.messages?.received.routeRefreshes ?? 0
       const { router, neighbour } = session
       if (router.requestRefresh === undefined)
         return { lacks: "peer has no command that sends a ROUTE-REFRESH: it keeps all routes as they came" }
       router.requestRefresh(neighbour)
-      await session.until("asked", () => (session.report()?.messages?.received.routeRefreshes ?? 0) > asked)
+      await session.until("asked", () => (session.report()?.messages?.received.routeRefreshes ?? 0) > refreshesBefore)
       await session.until("said again", () => (session.report()?.updatesSent ?? 0) > (before?.updatesSent ?? 0))
       if (session.report()?.state !== "established") throw new Error("the session is gone")
       return arrives(session, "ipv4", () => true)
@@ -207,10 +207,10 @@ const routes: readonly Feature[] = [
       await established(session)
       const lack = lacksIn(session, capability.enhancedRefresh, "enhanced route refresh")
       if (lack !== undefined) return lack
-      const marks = (): number => session.report()?.messages?.sent.routeRefreshes ?? 0
-      const before = marks()
+      const markerCount = (): number => session.report()?.messages?.sent.routeRefreshes ?? 0
+      const before = markerCount()
       session.router.requestRefresh?.(session.neighbour)
-      await session.until("begin and end for both families", () => marks() >= before + 4)
+      await session.until("begin and end for both families", () => markerCount() >= before + 4)
       return arrives(session, "ipv6", () => true)
     },
   },

@@ -13,13 +13,13 @@ export function frrRouter(site: Site): Router {
   const children: ChildProcess[] = []
   let bgpd: ChildProcess | undefined
   let asn = 0
-  const ask = (...commands: string[]): string =>
+  const query = (...commands: string[]): string =>
     spawnSync("vtysh", ["--vty_socket", site.directory, ...commands.flatMap((one) => ["-c", one])], {
       encoding: "utf8",
     }).stdout
   const json = (command: string): unknown => {
     try {
-      return JSON.parse(ask(`${command} json`))
+      return JSON.parse(query(`${command} json`))
     } catch {
       return undefined
     }
@@ -56,9 +56,9 @@ export function frrRouter(site: Site): Router {
       daemon("zebra")
       await until("zebra answers", () => existsSync(at("zserv")))
       daemon("bfdd", "--bfdctl", at("bfdd.sock"))
-      await until("bfdd answers", () => ask("show bfd peers").includes("BFD Peers"))
+      await until("bfdd answers", () => query("show bfd peers").includes("BFD Peers"))
       bgpd = daemon("bgpd")
-      await until("FRR answers", () => ask("show bgp summary").includes("router identifier"))
+      await until("FRR answers", () => query("show bgp summary").includes("router identifier"))
     },
     route: (prefix) => routeIn(json(`show bgp ${familyIn(prefix)} unicast ${prefix}`) as ShownRoute | undefined),
     count: (family) =>
@@ -66,16 +66,16 @@ export function frrRouter(site: Site): Router {
         (json(`show bgp ${family} unicast`) as { routes?: Record<string, unknown> } | undefined)?.routes ?? {},
       ).length,
     requestRefresh(neighbour) {
-      for (const family of neighbour.families) ask(`clear bgp ${family} unicast ${nameOf(neighbour, site)} soft in`)
+      for (const family of neighbour.families) query(`clear bgp ${family} unicast ${nameOf(neighbour, site)} soft in`)
     },
     disable: (neighbour, words) =>
-      void ask(
+      void query(
         "configure terminal",
         `router bgp ${asn}`,
         `neighbor ${nameOf(neighbour, site)} shutdown message ${words}`,
       ),
-    describe: (neighbour) => ask(`show bgp neighbors ${nameOf(neighbour, site)} json`),
-    bfdUp: ({ ourAddress }) => /Status: up/.test(ask(`show bfd peer ${ourAddress}`)),
+    describe: (neighbour) => query(`show bgp neighbors ${nameOf(neighbour, site)} json`),
+    bfdUp: ({ ourAddress }) => /Status: up/.test(query(`show bfd peer ${ourAddress}`)),
     signal: (signal) => void bgpd?.kill(signal),
     async stop() {
       for (const child of children) child.kill("SIGTERM")

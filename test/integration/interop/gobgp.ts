@@ -11,10 +11,10 @@ export function gobgpRouter(site: Site): Router {
   let child: ChildProcess | undefined
   let isWanted = false
   // The namespace has a loopback of its own, so the port is nobody else's.
-  const ask = (...command: string[]): string => inside(site, "gobgp", "-p", "50051", ...command)
+  const query = (...command: string[]): string => inside(site, "gobgp", "-p", "50051", ...command)
   const rib = (...more: string[]): Rib => {
     try {
-      return JSON.parse(ask("global", "rib", ...more, "-j")) as Rib
+      return JSON.parse(query("global", "rib", ...more, "-j")) as Rib
     } catch {
       return {}
     }
@@ -36,12 +36,12 @@ export function gobgpRouter(site: Site): Router {
       writeFileSync(file, configuration(site, neighbours))
       isWanted = true
       run()
-      await until("GoBGP answers", () => ask("global").includes("AS:"))
+      await until("GoBGP answers", () => query("global").includes("AS:"))
     },
     route: (prefix) => routeIn(rib("-a", prefix.includes(":") ? "ipv6" : "ipv4", prefix)[prefix]?.[0]),
     count: (family) => Object.keys(rib("-a", family)).length,
-    disable: (one, words) => void ask("neighbor", nameOf(one), "shutdown", "--reason", words),
-    describe: (one) => ask("neighbor", nameOf(one)),
+    disable: (one, words) => void query("neighbor", nameOf(one), "shutdown", "--reason", words),
+    describe: (one) => query("neighbor", nameOf(one)),
     signal: (signal) => void child?.kill(signal),
     async stop() {
       isWanted = false

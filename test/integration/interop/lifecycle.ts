@@ -95,13 +95,13 @@ async function hold(session: Session, testbed: Testbed): Promise<Outcome> {
   return works
 }
 
-async function words(session: Session): Promise<Outcome> {
+async function peerShutdownMessage(session: Session): Promise<Outcome> {
   await arrives(session, "ipv4", () => true)
   session.router.disable(session.neighbour, "closed for the night")
-  const told = 'Cease/Administrative Shutdown ("closed for the night")'
+  const expected = 'Cease/Administrative Shutdown ("closed for the night")'
   await session.until("its words", () => {
     const { lastNotification } = session.report() ?? {}
-    return lastNotification?.direction === "received" && lastNotification.text === told
+    return lastNotification?.direction === "received" && lastNotification.text === expected
   })
   return works
 }
@@ -147,7 +147,7 @@ async function gracefulShutdownRoutes(session: Session, testbed: Testbed): Promi
   return works
 }
 
-async function ourWords(session: Session): Promise<Outcome> {
+async function ownShutdownMessage(session: Session): Promise<Outcome> {
   const { router, neighbour } = session
   if (router.name === "GoBGP") return { lacks: "peer has no command that shows them" }
   await session.until("our words", () => router.describe(neighbour).includes("speaker is shutting down"))
@@ -170,7 +170,7 @@ export const lifecycleFeatures: readonly Feature[] = [
   { title: "equal routes of two nodes, both used (ECMP)", source: "", variant: "first", check: multipath },
   { title: "BFD: a path that is lost ends the session", source: "RFC 5880, RFC 9384", variant: "bfd", check: bfd },
   { title: "hold time: the smaller one, enforced", source: "RFC 4271 §6.5", variant: "hold", check: hold },
-  { title: "the peer's shutdown, with its words", source: "RFC 8203", variant: "words", check: words },
+  { title: "the peer's shutdown, with its words", source: "RFC 8203", variant: "words", check: peerShutdownMessage },
   {
     title: "graceful restart: routes stay, those withdrawn go",
     source: "RFC 4724",
@@ -183,6 +183,6 @@ export const lifecycleFeatures: readonly Feature[] = [
     variant: "plain",
     check: gracefulShutdownRoutes,
   },
-  { title: "our shutdown, with words", source: "RFC 8203", variant: "plain", check: ourWords },
+  { title: "our shutdown, with words", source: "RFC 8203", variant: "plain", check: ownShutdownMessage },
   { title: "removing the BGPPeer ends graceful restart", source: "RFC 8538", variant: "restart", check: hardReset },
 ]

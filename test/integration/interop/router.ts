@@ -74,7 +74,7 @@ export interface Router {
   /** Asks for this neighbour's routes again. Absent: it has no command that sends a ROUTE-REFRESH. */
   requestRefresh?(neighbour: Neighbour): void
   /** Ends the session with the operator's words (RFC 8203). */
-  disable(neighbour: Neighbour, words: string): void
+  disable(neighbour: Neighbour, message: string): void
   /** Everything it tells of this neighbour, as text. */
   describe(neighbour: Neighbour): string
   /** Whether its BFD session with this neighbour is up. */

@@ -131,7 +131,9 @@ export class Testbed {
   watchPaths(): void {
     const paths = this.all("bfd").map((session) => pathOf(session))
     const bgp = refTo<BgpCommand>("/speaker/bgp")
-    this.bfdMonitor = watch(paths, (told) => this.speakers.main.system.send(bgp, { kind: "paths", paths: told }))
+    this.bfdMonitor = watch(paths, (published) =>
+      this.speakers.main.system.send(bgp, { kind: "paths", paths: published }),
+    )
   }
 
   /** Undefined: the router has no such thing, or it makes no sense that way. */

@@ -19,18 +19,18 @@ interface Line {
   readonly hex?: string
   readonly outcome?: { readonly ok: boolean; readonly value?: unknown; readonly error?: { readonly code: string } }
 }
-const tell = (program: Program, command: PortCommand) => program.send(command)
+const send = (program: Program, command: PortCommand) => program.send(command)
 
 async function interfaces(program: Program): Promise<readonly NetworkInterface[]> {
   program.lines.length = 0
-  tell(program, { kind: "interfaces" })
+  send(program, { kind: "interfaces" })
   const line = await program.line<Line>(({ kind }) => kind === "interfaces")
   return line.outcome?.value as readonly NetworkInterface[]
 }
 
 async function open(program: Program, frames: PacketFilter["frames"], device = "eth0"): Promise<void> {
   const link = (await interfaces(program)).find(({ name }) => name === device)
-  tell(program, { kind: "open", at: { interfaceIndex: link?.index ?? 0, frames } })
+  send(program, { kind: "open", at: { interfaceIndex: link?.index ?? 0, frames } })
   await program.line<Line & { ok: boolean }>(({ kind, ok }) => kind === "opened" && ok)
 }
 
@@ -54,7 +54,7 @@ live("interfaces are listed with their attributes", async (t) => {
 
 live("changes of links and addresses are reported", async (t) => {
   const program = wire.start(portProgram)
-  tell(program, { kind: "watch" })
+  send(program, { kind: "watch" })
   await program.line<Line>(({ kind }) => kind === "watching")
   for (const change of ["addr add 192.0.2.7/24 dev eth0", "link set eth0 down", "link del eth0"]) {
     program.lines.length = 0
@@ -93,21 +93,21 @@ live("a socket reports a link that goes down, recovers with it, and reports its 
   await wire.onHost("ip", "link", "set", "eth0", "down")
   await program.line<Line>(({ code }) => code === "ENETDOWN")
   await wire.onHost("ip", "link", "set", "eth0", "up")
-  const heard = async () => {
+  const receivesRequest = async () => {
     await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", "192.0.2.99")
     return (program.lines as Line[]).some(({ kind }) => kind === "frame")
   }
-  t.true(await until(heard))
+  t.true(await until(receivesRequest))
   wire.unplug()
   await program.line<Line>(({ code }) => code === "ENODEV")
-  tell(program, { kind: "send", hex: "00".repeat(60) })
+  send(program, { kind: "send", hex: "00".repeat(60) })
   const sent = await program.line<Line>(({ kind }) => kind === "sent")
   t.is(sent.outcome?.error?.code, "ENODEV")
 })
 
 live("opening a missing interface fails", async (t) => {
   const program = wire.start(portProgram)
-  tell(program, { kind: "open", at: { interfaceIndex: 9999, frames: "arp" } })
+  send(program, { kind: "open", at: { interfaceIndex: 9999, frames: "arp" } })
   const opened = await program.line<Line & { error: { code: string } }>(({ kind }) => kind === "opened")
   t.is(opened.error.code, "ENODEV")
 })
@@ -115,12 +115,12 @@ live("opening a missing interface fails", async (t) => {
 live("joining a multicast group delivers its solicitations and sends an MLD report", async (t) => {
   const program = wire.start(portProgram)
   await open(program, "neighbour-solicitation")
-  tell(program, { kind: "join", hex: "3333ff00abcd" })
+  send(program, { kind: "join", hex: "3333ff00abcd" })
   await program.line<Line>(({ kind, outcome }) => kind === "joined" && outcome?.ok === true)
   t.regex(await wire.onHost("ip", "maddr", "show", "dev", "eth0"), /inet6 +ff02::1:ff00:abcd/)
   await wire.clientTries("ndisc6", "-1", "-r", "1", "-w", "300", "2001:db8::abcd", "eth0")
   await program.line<Line>(({ hex }) => hex?.startsWith("3333ff00abcd02000000000b86dd") === true)
-  tell(program, { kind: "leave", hex: "3333ff00abcd" })
+  send(program, { kind: "leave", hex: "3333ff00abcd" })
   await program.line<Line>(({ kind }) => kind === "left")
   t.notRegex(await wire.onHost("ip", "maddr", "show", "dev", "eth0"), /ff02::1:ff00:abcd/)
 })
@@ -153,10 +153,10 @@ live("frames tagged for an unknown VLAN are dropped, and priority-tagged frames 
   for (const [frames, payload] of payloads) {
     await open(receiver, frames, "card")
     for (const [name, tag] of Object.entries(tags))
-      tell(sender, { kind: "send", hex: `ffffffffffff02000000000b${tag}${payload.padEnd(160, "0")}${markerOf(name)}` })
+      send(sender, { kind: "send", hex: `ffffffffffff02000000000b${tag}${payload.padEnd(160, "0")}${markerOf(name)}` })
     const hasArrived = (name: string) => (receiver.lines as Line[]).some(({ hex }) => hex?.endsWith(markerOf(name)))
     await until(() => hasArrived("priority") && hasArrived("untagged"))
     t.deepEqual(Object.keys(tags).filter(hasArrived), ["priority", "untagged"], frames)
-    tell(receiver, { kind: "close" })
+    send(receiver, { kind: "close" })
   }
 })

@@ -16,7 +16,7 @@ const onOne = (command: string, ...args: string[]) =>
 
 interface Program {
   readonly child: ChildProcess
-  readonly said: PriorityReport[]
+  readonly reports: PriorityReport[]
 }
 
 /** The program of that kind on a node that is short of processors: one, which three others keep busy. */
@@ -24,24 +24,24 @@ function onBusyNode(t: ExecutionContext, what: "collect" | "spin" | "hang" | "no
   const script = fileURLToPath(new URL("./programs/priority-process.ts", import.meta.url))
   const hogs = Array.from({ length: busy }, () => onOne("timeout", "60", "sh", "-c", "while :; do :; done"))
   const child = onOne("timeout", "--signal=KILL", "60", process.execPath, script, what)
-  const said: PriorityReport[] = []
-  createInterface({ input: child.stdout }).on("line", (line) => said.push(JSON.parse(line) as PriorityReport))
+  const reports: PriorityReport[] = []
+  createInterface({ input: child.stdout }).on("line", (line) => reports.push(JSON.parse(line) as PriorityReport))
   t.teardown(() => {
     for (const hog of hogs) hog.kill()
     child.stdin.end()
   })
-  return { child, said }
+  return { child, reports }
 }
 
-const find = <Kind extends PriorityReport["kind"]>({ said }: Program, kind: Kind) =>
-  said.filter((one): one is Extract<PriorityReport, { kind: Kind }> => one.kind === kind)
+const find = <Kind extends PriorityReport["kind"]>({ reports }: Program, kind: Kind) =>
+  reports.filter((one): one is Extract<PriorityReport, { kind: Kind }> => one.kind === kind)
 
 live("real-time priority applies only to the requesting thread", async (t) => {
   const program = onBusyNode(t, "nothing", 0)
-  const begun = await until(() => find(program, "begun")[0])
-  t.true(begun?.ok)
-  t.is(begun?.policies.filter(({ policy }) => policy === roundRobin).length, 1)
-  t.is(begun?.policies.find(({ main }) => main)?.policy, 0)
+  const started = await until(() => find(program, "begun")[0])
+  t.true(started?.ok)
+  t.is(started?.policies.filter(({ policy }) => policy === roundRobin).length, 1)
+  t.is(started?.policies.find(({ main }) => main)?.policy, 0)
 })
 
 live("garbage collection in a real-time thread does not starve a busy node", async (t) => {

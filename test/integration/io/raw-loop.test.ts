@@ -14,7 +14,7 @@ function start(t: ExecutionContext): Worker {
   return worker
 }
 
-async function ask<T>(worker: Worker, command: LoopCommand): Promise<T> {
+async function request<T>(worker: Worker, command: LoopCommand): Promise<T> {
   worker.postMessage(command, [])
   const [answer] = (await once(worker, "message")) as [T]
   return answer
@@ -22,28 +22,28 @@ async function ask<T>(worker: Worker, command: LoopCommand): Promise<T> {
 
 test.serial("messages wake a waiting loop and get a reply", async (t) => {
   const worker = start(t)
-  for (let i = 0; i < 50; i++) t.is(await ask(worker, { kind: "echo" }), "echo")
+  for (let i = 0; i < 50; i++) t.is(await request(worker, { kind: "echo" }), "echo")
 })
 
 test.serial("timers fire in order of their time, then in order of creation", async (t) => {
   const worker = start(t)
-  t.deepEqual(await ask<string[]>(worker, { kind: "order" }), ["timer 5", "timer 5 again", "timer 20"])
+  t.deepEqual(await request<string[]>(worker, { kind: "order" }), ["timer 5", "timer 5 again", "timer 20"])
 })
 
 test.serial("immediates run in the next iteration, after earlier work and without waiting for a timer", async (t) => {
   const worker = start(t)
-  const seen = await ask<string[]>(worker, { kind: "immediates" })
+  const seen = await request<string[]>(worker, { kind: "immediates" })
   t.deepEqual(seen, ["microtask", "immediate", "microtask within", "immediate within"])
 })
 
 test.serial("a cancelled callback does not run, and cancelling twice is harmless", async (t) => {
   const worker = start(t)
-  t.deepEqual(await ask(worker, { kind: "cancel" }), [])
+  t.deepEqual(await request(worker, { kind: "cancel" }), [])
 })
 
 test.serial("timers never fire early, and do not wait for the loop's maximum timeout", async (t) => {
   const worker = start(t)
-  const lateMs = await ask<number[]>(worker, { kind: "lateness", periodMs: 7, times: 100 })
+  const lateMs = await request<number[]>(worker, { kind: "lateness", periodMs: 7, times: 100 })
   t.true(Math.min(...lateMs) >= 0)
   const median = lateMs.toSorted((a, b) => a - b)[50] ?? Number.NaN
   t.true(median < 60, `median lateness ${median} ms`)
@@ -67,6 +67,6 @@ test.serial("a stopped loop lets the thread end", async (t) => {
 
 test.serial("terminate interrupts a waiting loop", async (t) => {
   const worker = start(t)
-  await ask(worker, { kind: "echo" })
+  await request(worker, { kind: "echo" })
   t.is(await worker.terminate(), 1)
 })

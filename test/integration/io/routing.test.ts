@@ -12,24 +12,24 @@ const live = requires(namespaces).serial
 
 const wire = new Wire("routing")
 let program: Program | undefined
-let asked = 0
+let requestCount = 0
 
-async function ask<T>(command: RoutingCommand): Promise<T> {
+async function request<T>(command: RoutingCommand): Promise<T> {
   program?.send(command)
-  const id = ++asked
+  const id = ++requestCount
   const line = await program?.line<{ id: number; answer: T }>((one) => one.id === id)
   if (line === undefined) throw new Error("no program")
   return line.answer
 }
 type State = { routes: KernelRoute[]; rules: KernelRule[] }
 const ours = async (): Promise<State> => {
-  const answer = await ask<SyscallResult<State>>({ kind: "ours" })
+  const answer = await request<SyscallResult<State>>({ kind: "ours" })
   if (!answer.ok) throw new Error(answer.error.message)
   return answer.value
 }
-const apply = (...changes: RoutingChange[]) => ask<SyscallResult<void>[]>({ kind: "apply", changes })
+const apply = (...changes: RoutingChange[]) => request<SyscallResult<void>[]>({ kind: "apply", changes })
 const reach = (address: string, device?: string) =>
-  ask<SyscallResult<RouteLookupResult>>(omitUndefined({ kind: "reach", address, device }))
+  request<SyscallResult<RouteLookupResult>>(omitUndefined({ kind: "reach", address, device }))
 
 test.before(async () => {
   wire.up()

@@ -75,15 +75,15 @@ for (const address of ["127.0.0.1", "::1"]) {
 for (const address of ["127.0.0.1", "::1"])
   test.serial(`${address}: TTL security applies to an accepted connection`, async (t) => {
     const { port, server, setMinimumTtl } = await listener(t, address)
-    const heard = new Map<string, string>()
+    const received = new Map<string, string>()
     server.on("connection", (socket: Socket) => {
       socket.on("error", () => {})
       const secured = setMinimumTtl(socket, 255)
       const from = `${socket.remotePort}`
-      heard.set(from, secured.ok ? "" : secured.error.message)
-      socket.on("data", (bytes) => heard.set(from, `${heard.get(from)}${bytes.toString()}`))
+      received.set(from, secured.ok ? "" : secured.error.message)
+      socket.on("data", (bytes) => received.set(from, `${received.get(from)}${bytes.toString()}`))
     })
-    const said = async (ttl: number): Promise<number> => {
+    const sendWithTtl = async (ttl: number): Promise<number> => {
       const prepared = prepareTcp({ address, port, ttl })
       if (!prepared.ok) throw new Error(prepared.error.message)
       const { socket } = prepared.value
@@ -96,13 +96,13 @@ for (const address of ["127.0.0.1", "::1"])
       socket.write("hello")
       return socket.localPort ?? 0
     }
-    const far = await said(64)
-    const near = await said(255)
+    const far = await sendWithTtl(64)
+    const near = await sendWithTtl(255)
     const endMs = performance.now() + 10_000
-    while (heard.get(`${near}`) !== "hello" && performance.now() < endMs) await sleep(10)
-    t.is(heard.get(`${near}`), "hello")
+    while (received.get(`${near}`) !== "hello" && performance.now() < endMs) await sleep(10)
+    t.is(received.get(`${near}`), "hello")
     // Sent before, and dropped: it has not arrived though the later one has.
-    t.is(heard.get(`${far}`), "")
+    t.is(received.get(`${far}`), "")
   })
 
 test("IPv4 and IPv6 listeners share a port", async (t) => {

@@ -49,7 +49,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && historyRef }),
   })
   const allocator = refTo<ControllerMessage>("/controller/allocator")
-  const ask = async <R>(make: (replyTo: ActorRef<R>) => ControllerMessage): Promise<R> => {
+  const query = async <R>(make: (replyTo: ActorRef<R>) => ControllerMessage): Promise<R> => {
     for (;;) {
       const reply = await system.ask<ControllerMessage, R>(allocator, make, 5_000)
       if (reply.ok) return reply.value
@@ -63,8 +63,8 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     duplicates,
     addresses: (key) => (api.services.get(key)?.ingress ?? []).map(({ ip }) => ip).join(" "),
     pools: (specs) => api.configure({ pools: poolFactsOf(specs) }),
-    metrics: () => ask<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
-    explain: (key) => ask<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
+    metrics: () => query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
+    explain: (key) => query<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
   }
 }
 
@@ -81,8 +81,8 @@ export function injectWriteFailures(api: MemoryClusterApi, { random, timers }: E
   const pause = () => new Promise<void>((resolve) => void timers.after(random.u32() % 40, resolve))
   api.beforeWrite = async () => {
     await pause()
-    const fate = random.u32() % 10
-    return fate === 0 ? { kind: "failed", message: "busy" } : fate === 1 ? { kind: "conflict" } : undefined
+    const outcome = random.u32() % 10
+    return outcome === 0 ? { kind: "failed", message: "busy" } : outcome === 1 ? { kind: "conflict" } : undefined
   }
   api.beforeAnswer = pause
 }

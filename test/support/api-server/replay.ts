@@ -100,23 +100,23 @@ function field(recorded: Tree, ours: Tree, key: string, path: string, known: Cou
     out.push(`${here}: ${missing}`)
     return
   }
-  const complain = (complaint: string | undefined) => {
-    if (complaint !== undefined) out.push(`${here}: ${complaint}`)
+  const addDifference = (difference: string | undefined) => {
+    if (difference !== undefined) out.push(`${here}: ${difference}`)
   }
   switch (key) {
     case "uid":
-      return complain(known.pair("uid", a, b))
+      return addDifference(known.pair("uid", a, b))
     case "resourceVersion":
       // A list's version moves with writes that were not recorded; an object's moves with its own.
-      return recorded["uid"] === undefined ? undefined : complain(known.pair("version", a, b))
+      return recorded["uid"] === undefined ? undefined : addDifference(known.pair("version", a, b))
     case "nodePort":
     case "healthCheckNodePort":
-      return complain(known.pair("port", a, b))
+      return addDifference(known.pair("port", a, b))
     case "clusterIP":
-      return complain(known.pair("address", a, b))
+      return addDifference(known.pair("address", a, b))
     case "name":
       if (typeof a === "string" && typeof b === "string" && generated.test(a) && generated.test(b)) {
-        return complain(known.pair("name", a, b))
+        return addDifference(known.pair("name", a, b))
       }
       break
     case "continue":
@@ -125,7 +125,7 @@ function field(recorded: Tree, ours: Tree, key: string, path: string, known: Cou
       break
     case "clusterIPs":
       for (const [i, address] of (a as unknown[]).entries())
-        complain(known.pair("address", address, (b as unknown[])[i]))
+        addDifference(known.pair("address", address, (b as unknown[])[i]))
       return undefined
     case "columnDefinitions":
       return columns(a as Tree[], b as Tree[], here, out)
@@ -157,12 +157,14 @@ function cells(
     const pair = [String(cell), String(ours[i])] as const
     if (pair.every((text) => duration.test(text))) continue
     const [address, port] = [serviceAddress, servicePort].map((form) => pair.map((text) => form.exec(text)?.[1]))
-    const complaints = [
+    const mismatches = [
       address?.[0] === undefined ? undefined : known.pair("address", address[0], address[1]),
       port?.[0] === undefined ? undefined : known.pair("port", port[0], port[1]),
     ]
     out.push(
-      ...complaints.filter((complaint) => complaint !== undefined).map((complaint) => `${path}[${i}]: ${complaint}`),
+      ...mismatches
+        .filter((difference) => difference !== undefined)
+        .map((difference) => `${path}[${i}]: ${difference}`),
     )
     walk(cell, ours[i], `${path}[${i}]`, known, out)
   }

@@ -92,15 +92,15 @@ export class Network {
   }
 
   /** `protocol`: lines inside of the protocol BFD; `beside`: other protocols. */
-  async bird(where: "client" | "far", protocol: string, beside = ""): Promise<Bird> {
+  async bird(where: "client" | "far", protocol: string, extraConfig = ""): Promise<Bird> {
     const at = (name: string): string => path.join(this.#directory, `${where}-${name}`)
-    writeFileSync(at("bird.conf"), configurationOf(protocol) + beside)
+    writeFileSync(at("bird.conf"), configurationOf(protocol) + extraConfig)
     const program = this.#router(where, "bird", "-f", "-c", at("bird.conf"), "-s", at("ctl"), "-P", at("pid"))
     const bird: Bird = {
       program,
       query: (...command) => spawnSync("birdc", ["-s", at("ctl"), ...command], { encoding: "utf8" }).stdout,
       configure(changed) {
-        writeFileSync(at("bird.conf"), configurationOf(changed) + beside)
+        writeFileSync(at("bird.conf"), configurationOf(changed) + extraConfig)
         bird.query("configure")
       },
     }

@@ -61,7 +61,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const api = kubernetesClusterApi(cluster, { namespace: installNamespace, log, time })
   const system = startSystem({ name: "controller", environment: realEnvironment(), log })
   const allocator = refTo<AllocatorMessage>("/controller/allocator")
-  const ask = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
+  const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
     // The allocator may not have started yet.
     for (const deadline = performance.now() + 60_000; performance.now() < deadline; ) {
       const reply = await system.ask<AllocatorMessage, R>(allocator, make, 10_000)
@@ -84,24 +84,24 @@ export async function plannedCluster(): Promise<PlannedCluster> {
       spec: { addresses: [`198.51.100.${round}/32`], autoAssign: false },
     })
     await until(async () => {
-      const { pools } = await ask<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
+      const { pools } = await query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
       return pools.some(({ pool }) => pool === name)
     })
   }
 
   /** Checks that all Services are reconciled at their current version and that the controller is idle. */
   async function resting(): Promise<string | undefined> {
-    const { reconciles: turns, ready } = await ask<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
+    const { reconciles, ready } = await query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
     if (!ready) return undefined
     for (const { metadata, spec, status } of services()) {
       const key = `${metadata.namespace}/${metadata.name}`
-      const known = await ask<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
+      const known = await query<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
       // A former LoadBalancer is dropped once its status is cleared.
       if (known === undefined && objectAt(spec)["type"] !== "LoadBalancer" && ingressOf(status) === "") continue
       if (known?.verdict === undefined || known.service.resourceVersion !== metadata.resourceVersion) return undefined
       if (known.verdict.decision.ingress.join(" ") !== ingressOf(status)) return undefined
     }
-    return `${turns} ${server.revision()}`
+    return `${reconciles} ${server.revision()}`
   }
 
   return {

@@ -73,9 +73,9 @@ export async function fleet(
     receive(state, message, context) {
       if (message.kind !== "verify") return state
       const { name } = message
-      const speakerLives = machine(name).state === "on"
+      const isSpeakerAlive = machine(name).state === "on"
       const through = names.filter((other) => machine(other).state === "on" && together(self, other))
-      if (speakerLives && through.some((other) => together(other, name)))
+      if (isSpeakerAlive && through.some((other) => together(other, name)))
         context.send(message.replyTo, { kind: "verified", name, outcome: "alive" })
       return state
     },
@@ -95,12 +95,12 @@ export async function fleet(
       if (message.kind === "subscribe-nodes") return { to: message.to, missed }
       if (message.kind !== "ask" || to === undefined) return { to, missed }
       for (const name of names) {
-        const isHeard = name !== self && answers(machine(name)) && together(self, name)
-        if (isHeard || missed.has(name)) missed.set(name, isHeard ? 0 : (missed.get(name) ?? 0) + 1)
+        const isReachable = name !== self && answers(machine(name)) && together(self, name)
+        if (isReachable || missed.has(name)) missed.set(name, isReachable ? 0 : (missed.get(name) ?? 0) + 1)
       }
-      const heard = [...missed.keys()].filter((name) => (missed.get(name) ?? 0) < missedUntilSilent)
-      const silent = [...missed.keys()].filter((name) => !heard.includes(name))
-      context.send(to, { kind: "monitored-nodes", heard, silent })
+      const received = [...missed.keys()].filter((name) => (missed.get(name) ?? 0) < missedUntilSilent)
+      const silent = [...missed.keys()].filter((name) => !received.includes(name))
+      context.send(to, { kind: "monitored-nodes", heard: received, silent })
       return { to, missed }
     },
   })
@@ -139,10 +139,10 @@ export async function fleet(
   }
   for (const name of names) startSpeaker(name)
   const environment = simulator.environment("controller", { addresses: ["10.0.1.1"] })
-  const wish = cluster.desiredPodReadiness.bind(cluster)
+  const setDesiredReadiness = cluster.desiredPodReadiness.bind(cluster)
   cluster.desiredPodReadiness = (node, what) => {
     if (what === "not-ready") fences.push({ node, atMs: now(), machine: { ...machine(node) } })
-    wish(node, what)
+    setDesiredReadiness(node, what)
   }
   startSystem({ name: "controller", environment, log }).spawn({
     id: "dead-nodes",

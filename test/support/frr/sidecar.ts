@@ -24,9 +24,9 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
   const { command, args } = frrReloader(site.shared, site.frrDirectory)
   const reloader = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] })
   const log = memoryLog()
-  let said = ""
+  let output = ""
   reloader.stdout.on("data", (data: Buffer) => {
-    said += data.toString()
+    output += data.toString()
   })
   await until("the reloader is there", () => existsSync(files.lock), 60_000)
   const host = frrFilesHost({
@@ -34,14 +34,14 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
     hostname: "node-a",
     logLevel: "informational",
     debounceMs: 100,
-    ask: (question) => queryFrr(site.frrDirectory, "bgpd", question),
+    ask: (query) => queryFrr(site.frrDirectory, "bgpd", query),
     log,
     time: realTime,
   })
   return {
     host,
     files,
-    output: () => [said, ...log.lines].join("\n"),
+    output: () => [output, ...log.lines].join("\n"),
     async stop() {
       host.stop()
       reloader.kill("SIGTERM")

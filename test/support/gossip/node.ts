@@ -13,7 +13,7 @@ import { startSystem } from "../../../supervision/system.ts"
 
 const config = JSON.parse(process.argv[2] ?? "") as GossipConfig
 const inThread = process.argv[3] === "thread"
-const say = (line: object) => process.stdout.write(`${JSON.stringify({ ...line, atMs: Date.now() })}\n`)
+const print = (line: object) => process.stdout.write(`${JSON.stringify({ ...line, atMs: Date.now() })}\n`)
 const at =
   (level: string): Log["info"] =>
   (message, fields) =>
@@ -70,7 +70,7 @@ const owner: Actor<null, State, Message> = {
       case "members":
       case "left":
       case "gossip-counters":
-        say(message)
+        print(message)
         return state
     }
   },

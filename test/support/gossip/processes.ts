@@ -88,9 +88,9 @@ export async function startOurs(config: GossipConfig, thread = false): Promise<O
     const next = line["members"] as Member[]
     for (const { name, state } of next) {
       const before = seen.find((member) => member.name === name)
-      const went =
+      const hasDeparted =
         (state === "dead" || state === "left") && before && before.state !== "dead" && before.state !== "left"
-      if (went) gone.set(name, line.atMs)
+      if (hasDeparted) gone.set(name, line.atMs)
     }
     seen = next
   })

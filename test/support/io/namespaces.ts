@@ -133,10 +133,10 @@ function parsed(line: string): unknown {
 }
 
 /** The first value that is not undefined and not false, or undefined when the time is over. */
-export async function until<T>(look: () => T | Promise<T>, withinMs = 15_000): Promise<T | undefined> {
+export async function until<T>(check: () => T | Promise<T>, withinMs = 15_000): Promise<T | undefined> {
   const endMs = performance.now() + withinMs
   do {
-    const value = await look()
+    const value = await check()
     if (value !== undefined && value !== false) return value
     await sleep(20)
   } while (performance.now() < endMs)

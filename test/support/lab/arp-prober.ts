@@ -36,10 +36,10 @@ const opened = port.open(
 if (!opened.ok) throw new Error(opened.error.message)
 const socket = opened.value
 const frame = arpRequestFrame({ mac: link.mac, senderIp: parseIp("192.0.2.100"), target, to: undefined })
-const ask = () => {
-  loop.timers.after(Number(every), ask)
+const sendRequest = () => {
+  loop.timers.after(Number(every), sendRequest)
   socket.send(frame)
 }
-ask()
+sendRequest()
 process.stdin.resume()
 process.stdin.on("end", () => process.exit(0))

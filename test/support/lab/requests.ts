@@ -20,7 +20,7 @@ export interface Outcome {
   /** Of those that were answered. */
   readonly slowestMs: number
   /** The longest time in which no request came back answered. */
-  readonly longestGapMs: number
+  readonly maxGapMs: number
   /** How late this program's own timer was at most: the gap says nothing of the network below that. */
   readonly lateMs: number
   /** The responding nodes, in order of their first response. */
@@ -31,7 +31,7 @@ let requests = 0
 let underWay = 0
 let cut = 0
 let slowestMs = 0
-let longestGapMs = 0
+let maxGapMs = 0
 let lateMs = 0
 let lastMs = performance.now()
 const failures: Record<string, number> = {}
@@ -40,7 +40,7 @@ const by: Record<string, number> = {}
 function request(): void {
   requests++
   underWay++
-  const begunMs = performance.now()
+  const startedMs = performance.now()
   let body = ""
   let failure: string | undefined
   const socket = net.connect({ host: address, port: 80 })
@@ -55,15 +55,15 @@ function request(): void {
     const name = /\n(\S+) answers at/.exec(body)?.[1]
     if (failure === undefined && name !== undefined) {
       const nowMs = performance.now()
-      slowestMs = Math.max(slowestMs, nowMs - begunMs)
-      longestGapMs = Math.max(longestGapMs, nowMs - lastMs)
+      slowestMs = Math.max(slowestMs, nowMs - startedMs)
+      maxGapMs = Math.max(maxGapMs, nowMs - lastMs)
       lastMs = nowMs
       if (Object.keys(by).length === 0) process.stdout.write("\n")
       by[name] = (by[name] ?? 0) + 1
     } else if (failure === "ECONNRESET") cut++
     else {
-      const why = failure ?? "no answer"
-      failures[why] = (failures[why] ?? 0) + 1
+      const reason = failure ?? "no answer"
+      failures[reason] = (failures[reason] ?? 0) + 1
     }
     if (ending) finish()
   })
@@ -73,18 +73,18 @@ let ending = false
 function finish(): void {
   if (underWay > 0) return
   const failed = Object.values(failures).reduce((sum, count) => sum + count, 0)
-  const outcome: Outcome = { requests, failed, cut, failures, slowestMs, longestGapMs, lateMs, by }
+  const outcome: Outcome = { requests, failed, cut, failures, slowestMs, maxGapMs, lateMs, by }
   process.stdout.write(`${JSON.stringify(outcome)}\n`, () => process.exit(0))
 }
 
 // A timer that is a little late makes up for it; after a long sleep a burst would only overrun the servers.
 const everyMs = 1000 / Number(perSecond)
-const mostAtOnce = 10
+const maxConcurrent = 10
 let dueMs = performance.now()
 const pace = setInterval(() => {
   const nowMs = performance.now()
   lateMs = Math.max(lateMs, nowMs - dueMs)
-  dueMs = Math.max(dueMs, nowMs - mostAtOnce * everyMs)
+  dueMs = Math.max(dueMs, nowMs - maxConcurrent * everyMs)
   for (; dueMs <= nowMs; dueMs += everyMs) request()
 }, 2)
 process.stdin.resume()

@@ -166,14 +166,14 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
   const clientEnvironment = sim.environment("client", { addresses: ["10.0.0.100"] })
   const client = clientOn(clientEnvironment, macs)
   const status = async (host: string, from = ""): Promise<SpeakerStatus | undefined> => {
-    const asked = systems
+    const pending = systems
       .get(host)
       ?.ask<SpeakerMessage, SpeakerStatus>(
         refTo<SpeakerMessage>("/speaker"),
         (replyTo) => ({ kind: "status", query: { continue: from }, replyTo }),
         1000,
       )
-    const answer = asked && (await sim.settle(asked, { withinMs: 2000 }))
+    const answer = pending && (await sim.settle(pending, { withinMs: 2000 }))
     if (answer?.ok !== true) return undefined
     if (answer.value.continue === undefined) return answer.value
     const rest = await status(host, answer.value.continue)
@@ -183,20 +183,20 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     systems.get(host)?.send(refTo<SpeakerMessage>("/speaker"), { kind: "drain", drained })
   const drainStatus = async (host: string): Promise<DrainStatus> => {
     const make = (replyTo: ActorRef<DrainStatus>): SpeakerMessage => ({ kind: "drain-status", replyTo })
-    const asked = systems.get(host)?.ask(refTo<SpeakerMessage>("/speaker"), make, 1000)
-    const answer = asked && (await sim.settle(asked, { withinMs: 2000 }))
+    const pending = systems.get(host)?.ask(refTo<SpeakerMessage>("/speaker"), make, 1000)
+    const answer = pending && (await sim.settle(pending, { withinMs: 2000 }))
     if (answer?.ok !== true) throw new Error(`${host} says nothing of its drain`)
     return answer.value
   }
   const metrics = async (host: string): Promise<SpeakerMetrics | undefined> => {
-    const asked = systems
+    const pending = systems
       .get(host)
       ?.ask<SpeakerMessage, SpeakerMetrics>(
         refTo<SpeakerMessage>("/speaker"),
         (replyTo) => ({ kind: "metrics", replyTo }),
         1000,
       )
-    const answer = asked && (await sim.settle(asked, { withinMs: 2000 }))
+    const answer = pending && (await sim.settle(pending, { withinMs: 2000 }))
     return answer?.ok === true ? answer.value : undefined
   }
   /** The answer to an orderly shutdown, once the program has ended; somebody has to let time go by. */
@@ -286,13 +286,13 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
   const link = links.ok ? links.value[0] : undefined
   if (link === undefined) throw new Error("no interface")
   let answers: string[] = []
-  let asked: string | undefined
+  let requested: string | undefined
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: "arp-claim" },
     {
       frame(bytes) {
         const claim = decodeArpClaim(bytes)
-        if (!claim.ok || claim.value.gratuitous || claim.value.ip !== asked) return
+        if (!claim.ok || claim.value.gratuitous || claim.value.ip !== requested) return
         const mac = formatMac(claim.value.mac)
         answers.push(macs.get(mac) ?? mac)
       },
@@ -306,7 +306,7 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
     /** Everybody who answers one question, within 10 ms. */
     async resolve(address: Ip, sim: { runFor(ms: number): Promise<void> }): Promise<readonly string[]> {
       answers = []
-      asked = address
+      requested = address
       socket.send(arpRequestFrame({ mac: link.mac, senderIp: ip("10.0.0.100"), target: address, to: undefined }))
       await sim.runFor(10)
       return answers

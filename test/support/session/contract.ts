@@ -67,8 +67,8 @@ export function testBackendContract(
       t.timeout(10 * boundMs)
       const routesOf = async (peer: string) => {
         const make = (replyTo: Parameters<typeof routesRequest>[0]) => routesRequest(replyTo, peer)
-        const asked = await speaker.system.ask<BgpCommand, RoutesReport>(refTo("/speaker/bgp"), make, 10_000)
-        return asked.ok ? asked.value.groups : undefined
+        const response = await speaker.system.ask<BgpCommand, RoutesReport>(refTo("/speaker/bgp"), make, 10_000)
+        return response.ok ? response.value.groups : undefined
       }
       speaker.want(router(group(7, ["1:2"], "192.0.2.1/32")))
       await until("established", () => speaker.session("router")?.prefixesSent === 1)

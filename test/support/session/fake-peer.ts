@@ -32,19 +32,19 @@ export interface FakeOptions {
   readonly address?: string
   readonly offer?: CapabilityOffer
   /** Called for each message instead of the usual answers to OPEN and KEEPALIVE. */
-  readonly answer?: (message: ReceivedMessage, heard: FakeConnection) => void
+  readonly answer?: (message: ReceivedMessage, connection: FakeConnection) => void
 }
 
 export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer> {
   const { asn = 64513, holdSeconds = 90, offer = plainOffer, address: at = "127.0.0.1" } = options
   const connections: FakeConnection[] = []
-  const usual = (message: ReceivedMessage, heard: FakeConnection): void => {
+  const usual = (message: ReceivedMessage, connection: FakeConnection): void => {
     if (message.kind !== "open") return
-    heard.send(buildOpen(asn, holdSeconds, "192.0.2.200" as Ip, offer))
-    heard.send({ kind: "keepalive" })
+    connection.send(buildOpen(asn, holdSeconds, "192.0.2.200" as Ip, offer))
+    connection.send({ kind: "keepalive" })
   }
   const server = net.createServer((socket) => {
-    const heard: FakeConnection = {
+    const connection: FakeConnection = {
       socket,
       messages: [],
       routes: new Set(),
@@ -52,24 +52,24 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
       ended: false,
       send: (message) => void socket.write(encode(message, { fourOctet: true })),
     }
-    connections.push(heard)
+    connections.push(connection)
     let rest: Uint8Array = new Uint8Array(0)
     socket.on("error", () => {})
-    socket.on("close", () => (heard.ended = true))
+    socket.on("close", () => (connection.ended = true))
     socket.on("data", (bytes) => {
-      heard.bytes += bytes.length
+      connection.bytes += bytes.length
       const frames = takeFrames(rest, bytes)
       rest = frames.rest
       for (const frame of frames.messages) {
         const message = decode(frame, { fourOctet: true })
         if (!message.ok) throw new Error(`the speaker sent what does not decode: ${message.error.reasons}`)
-        heard.messages.push(message.value)
+        connection.messages.push(message.value)
         if (message.value.kind === "update") {
           const { announced, withdrawn } = routesIn(message.value)
-          for (const { text } of withdrawn) heard.routes.delete(text)
-          for (const { text } of announced) heard.routes.add(text)
+          for (const { text } of withdrawn) connection.routes.delete(text)
+          for (const { text } of announced) connection.routes.add(text)
         }
-        ;(options.answer ?? usual)(message.value, heard)
+        ;(options.answer ?? usual)(message.value, connection)
       }
     })
   })

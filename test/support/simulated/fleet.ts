@@ -160,11 +160,11 @@ export class Fleet {
   #sendRequest(host: string, address: Ip): boolean {
     const request = this.#requests.get(address)
     if (request === undefined) throw new Error(`${address} is no address of this story`)
-    const asked = { answered: false }
-    this.#pendingRequest = asked
+    const pending = { answered: false }
+    this.#pendingRequest = pending
     for (const listener of this.#listeners.get(host) ?? []) listener.frame(request)
     this.#pendingRequest = undefined
-    return asked.answered
+    return pending.answered
   }
 
   async inject(fault: TimedFault): Promise<void> {
@@ -356,8 +356,8 @@ export class Fleet {
 }
 
 function buildRequest(address: Ip): Uint8Array {
-  const ask = { mac: clientMac, target: address, to: undefined }
+  const target = { mac: clientMac, target: address, to: undefined }
   return familyOf(address) === "ipv4"
-    ? arpRequestFrame({ ...ask, senderIp: ip("10.0.0.250") })
-    : solicitationFrame({ ...ask, senderIp: ip("fe80::ffff") })
+    ? arpRequestFrame({ ...target, senderIp: ip("10.0.0.250") })
+    : solicitationFrame({ ...target, senderIp: ip("fe80::ffff") })
 }

@@ -217,9 +217,9 @@ export class Invariants {
       else {
         const fromMs = this.#wrong.get(key) ?? nowMs
         this.#wrong.set(key, fromMs)
-        const why = fleet.exists(address) ? "though it is not a candidate" : "which no Service has"
+        const reason = fleet.exists(address) ? "though it is not a candidate" : "which no Service has"
         if (nowMs - fromMs > boundMs)
-          return { invariant: "no-stranger", atMs: nowMs, text: `${host} answers for ${address} ${why}` }
+          return { invariant: "no-stranger", atMs: nowMs, text: `${host} answers for ${address} ${reason}` }
       }
     }
     return undefined
@@ -243,8 +243,8 @@ export class Invariants {
         }
     }
     // Who is well and has not answered for a while, while another does, has lost it.
-    for (const [host, heardMs] of holders)
-      if (answering.length > 0 && nowMs - heardMs > 1000 && this.#fleet.isAlive(host)) holders.delete(host)
+    for (const [host, lastAnswerMs] of holders)
+      if (answering.length > 0 && nowMs - lastAnswerMs > 1000 && this.#fleet.isAlive(host)) holders.delete(host)
     return undefined
   }
 

@@ -138,21 +138,21 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
     events: () => cluster.events.map(({ reason, message }) => `${reason}: ${message}`),
     logged: (message: string) => lines.filter((line) => line.message === message).map(({ fields }) => fields),
     async status(query: StatusQuery = {}): Promise<SpeakerStatus> {
-      const asked = await system.ask<
+      const response = await system.ask<
         { kind: "status"; query: StatusQuery; replyTo: ActorRef<SpeakerStatus> },
         SpeakerStatus
       >(root, (replyTo) => ({ kind: "status", query, replyTo }), 1000)
-      if (!asked.ok) throw new Error(JSON.stringify(asked.error))
-      return asked.value
+      if (!response.ok) throw new Error(JSON.stringify(response.error))
+      return response.value
     },
     async metrics(): Promise<SpeakerMetrics> {
-      const asked = await system.ask<{ kind: "metrics"; replyTo: ActorRef<SpeakerMetrics> }, SpeakerMetrics>(
+      const response = await system.ask<{ kind: "metrics"; replyTo: ActorRef<SpeakerMetrics> }, SpeakerMetrics>(
         root,
         (replyTo) => ({ kind: "metrics", replyTo }),
         1000,
       )
-      if (!asked.ok) throw new Error(JSON.stringify(asked.error))
-      return asked.value
+      if (!response.ok) throw new Error(JSON.stringify(response.error))
+      return response.value
     },
   }
 }

@@ -50,7 +50,7 @@ export async function until(condition: () => boolean | Promise<boolean>, withinM
 
 /** After everything that is ready to run has run. */
 export async function settled(): Promise<void> {
-  for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve))
+  for (let iteration = 0; iteration < 20; iteration++) await new Promise((resolve) => setImmediate(resolve))
 }
 
 /** An actor written as a few functions, its messages functions to run inside it. */

@@ -26,11 +26,11 @@ export class MemoryWitness {
     return {
       where: "memory",
       close: () => undefined,
-      exchange: async ({ node, macs, ttlMs }, questions) => {
+      exchange: async ({ node, macs, ttlMs }, requests) => {
         this.exchanges++
         if (this.mode === "refuses") throw new Error("ECONNREFUSED")
         if (this.mode === "hangs") return new Promise(() => undefined)
-        return questions.map(({ ip, what }): WitnessResponse => {
+        return requests.map(({ ip, what }): WitnessResponse => {
           const nowMs = this.#nowMs()
           const claims = this.#claims.get(ip) ?? new Map<string, WitnessClaim>()
           this.#claims.set(ip, claims)

@@ -61,10 +61,10 @@ export class RedisServer {
 }
 
 /** What it gives once that is something; generous, since the machine may be slow. */
-export async function until<T>(look: () => Promise<T | undefined> | T | undefined, otherwise: string): Promise<T> {
+export async function until<T>(check: () => Promise<T | undefined> | T | undefined, otherwise: string): Promise<T> {
   const untilMs = performance.now() + 30_000
   while (performance.now() < untilMs) {
-    const found = await look()
+    const found = await check()
     if (found !== undefined) return found
     await sleep(20)
   }

@@ -54,8 +54,8 @@ test("the cluster's IP families are derived from ServiceCIDRs, nodes or Services
 })
 
 test("a Service gets cluster IPs according to its policy, and keeps existing ones", (t) => {
-  const spec = (given: JsonObject, both = true, before?: JsonObject) =>
-    applyServiceDefaults(service(given), both ? ["IPv4", "IPv6"] : ["IPv4"], before && service(before))["spec"]
+  const spec = (input: JsonObject, both = true, before?: JsonObject) =>
+    applyServiceDefaults(service(input), both ? ["IPv4", "IPv6"] : ["IPv4"], before && service(before))["spec"]
   const type = "LoadBalancer"
   t.like(spec({ type }), { clusterIPs: ["0.0.0.0"], ipFamilies: ["IPv4"], externalTrafficPolicy: "Cluster" })
   t.like(spec({ type, ipFamilies: ["IPv6"] }), { clusterIPs: ["::"] })

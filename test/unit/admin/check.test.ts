@@ -17,20 +17,20 @@ const named = (kind: string, name: string, more: JsonObject = {}) => ({
 const check = (objects: readonly JsonObject[], minor = 34, forbidden: readonly string[] = []) => [
   ...checkBeforeInstall({ objects, version: { major: 1, minor }, forbidden }),
 ]
-const told = (...objects: readonly JsonObject[]) => check(objects).map(({ fate, what }) => `${fate} ${what}`)
+const findings = (...objects: readonly JsonObject[]) => check(objects).map(({ fate, what }) => `${fate} ${what}`)
 
 test("a compatible installation has no blocker", (t) => {
-  t.deepEqual(told(machine("n1"), machine("n2", "linux", "arm64")), [])
+  t.deepEqual(findings(machine("n1"), machine("n2", "linux", "arm64")), [])
   t.is(describeFindings([]), "Troupe would work in this cluster")
 })
 
 test("blockers are listed", (t) => {
   const pod = named("Pod", "proxy", { spec: { hostNetwork: true, containers: [{ ports: [{ containerPort: 7946 }] }] } })
   const proxy = named("ConfigMap", "kube-proxy", { data: { "config.conf": "mode: ipvs\n" } })
-  t.deepEqual(told({ ...pod, status: { phase: "Succeeded" } }), [])
-  t.deepEqual(told(pod, proxy), ["first kube-proxy", "first port 7946"])
+  t.deepEqual(findings({ ...pod, status: { phase: "Succeeded" } }), [])
+  t.deepEqual(findings(pod, proxy), ["first kube-proxy", "first port 7946"])
   const labels = { "pod-security.kubernetes.io/enforce": "baseline" }
-  t.deepEqual(told({ kind: "Namespace", metadata: { name: "metallb-system", labels } }), [
+  t.deepEqual(findings({ kind: "Namespace", metadata: { name: "metallb-system", labels } }), [
     "first Namespace metallb-system",
   ])
   const old = check([], 20, ["create daemonsets"])
@@ -45,8 +45,8 @@ test("blockers are listed", (t) => {
 })
 
 test("notes are listed", (t) => {
-  t.deepEqual(told(machine("w1", "windows")), ["different Node w1"])
-  t.deepEqual(told(named("DaemonSet", "calico-node")), ["different Calico"])
-  t.deepEqual(told(named("CustomResourceDefinition", "ciliumbgpclusterconfigs.cilium.io")), ["different Cilium"])
-  t.deepEqual(told(...installedMetalLB()), ["different a load balancer in metallb-system"])
+  t.deepEqual(findings(machine("w1", "windows")), ["different Node w1"])
+  t.deepEqual(findings(named("DaemonSet", "calico-node")), ["different Calico"])
+  t.deepEqual(findings(named("CustomResourceDefinition", "ciliumbgpclusterconfigs.cilium.io")), ["different Cilium"])
+  t.deepEqual(findings(...installedMetalLB()), ["different a load balancer in metallb-system"])
 })

@@ -205,7 +205,7 @@ test("a drain taint on the leader moves the address, with a reason", (t) => {
     const found = only(t, change(present, tainted).services)
     t.like(found.announcements.layer2, { before: led, after: next })
     t.true(
-      found.announcements.layer2.reasons.some((because) => because.startsWith(text)),
+      found.announcements.layer2.reasons.some((reason) => reason.startsWith(text)),
       JSON.stringify(found),
     )
   }

@@ -180,9 +180,9 @@ requires(linux)(
     t.regex((await troupe("status", "layer2")).out, /\ndefault\/web +192\.0\.2\.10 +alpha +all +-\n/)
 
     let ofCluster = ""
-    const asked = ["status", "bgp", "--objects", "--kubeconfig", path.join(directory, "kubeconfig")]
+    const args = ["status", "bgp", "--objects", "--kubeconfig", path.join(directory, "kubeconfig")]
     await until("the speaker has written how its sessions stand", async () => {
-      ofCluster = (await troupe(...asked)).out.replaceAll(/ +/g, " ")
+      ofCluster = (await troupe(...args)).out.replaceAll(/ +/g, " ")
       return (
         ofCluster.includes(`alpha router ${address} Established`) && ofCluster.trim().endsWith(`(resolved): ${down}`)
       )
@@ -194,10 +194,10 @@ requires(linux)(
       ),
     )
     t.regex(
-      (await troupe(...asked, "router")).out,
+      (await troupe(...args, "router")).out,
       /^NODE[^\n]*\nalpha +router [^\n]*\n\nrouter on alpha \(resolved\): [^\n]*\n$/,
     )
-    t.regex((await troupe(...asked, "other")).error, /no BGPSessionState of a peer other in metallb-system/)
+    t.regex((await troupe(...args, "other")).error, /no BGPSessionState of a peer other in metallb-system/)
 
     const sent = (kind: string) =>
       fake.connections.reduce((sum, { messages }) => sum + messages.filter((one) => one.kind === kind).length, 0)

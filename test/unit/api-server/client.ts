@@ -7,7 +7,7 @@ import {
 
 export type Json = Record<string, unknown>
 
-type Words = Readonly<Partial<Record<"a" | "b" | "x" | "y" | "v" | "on", string>>>
+type NamedStrings = Readonly<Partial<Record<"a" | "b" | "x" | "y" | "v" | "on", string>>>
 /** At least one: the first may be looked at right away. */
 type Some<T> = readonly [T, ...T[]]
 
@@ -36,7 +36,7 @@ export interface Body {
     readonly uid: string
     readonly resourceVersion: string
     readonly generation: number
-    readonly labels?: Words
+    readonly labels?: NamedStrings
     readonly annotations?: Json
     readonly deletionTimestamp?: string
     readonly continue?: string
@@ -49,7 +49,7 @@ export interface Body {
     readonly loadBalancer: { readonly ingress: unknown }
     readonly conditions: readonly Json[]
   }
-  readonly data?: Words
+  readonly data?: NamedStrings
   readonly items: Some<Body>
   readonly columnDefinitions: Some<{ readonly name: string }> | null
   readonly rows: Some<{ readonly cells: readonly unknown[] }>

@@ -24,7 +24,7 @@ const schema = {
   },
 }
 
-const faults: readonly (readonly [spec: Json, field: string, reason: string, message: string])[] = [
+const invalidCases: readonly (readonly [spec: Json, field: string, reason: string, message: string])[] = [
   [{}, "spec.size", "FieldValueRequired", "Required value"],
   [
     { size: "1" },
@@ -90,7 +90,7 @@ const faults: readonly (readonly [spec: Json, field: string, reason: string, mes
     'Invalid value: "integer": spec.tags[0] in body must be of type string: "integer"',
   ],
 ]
-for (const [spec, field, reason, message] of faults) {
+for (const [spec, field, reason, message] of invalidCases) {
   test(`schema: ${JSON.stringify(spec)}`, async (t) => {
     const { http } = await server(t, { definitions: [definition("things", "Thing", schema)] })
     const { status, body } = await http.post(things, thing("a", spec))
@@ -286,11 +286,11 @@ test("an object is written in one version and read in another, with a warning fo
   const read = await http.get(`${now}/p`)
   t.deepEqual([read.body.apiVersion, read.body.spec], ["example.org/v1", { address: "192.0.2.1" }])
   t.is(read.headers.get("warning"), null)
-  const watching = await http.watch(old)
+  const stream = await http.watch(old)
   await http.merge(`${now}/p`, { spec: { address: "192.0.2.2" } })
-  const lines = await watching.until((all) => all.length === 2)
+  const lines = await stream.until((all) => all.length === 2)
   t.deepEqual(lines[1]?.object.spec, { host: "192.0.2.2" })
-  await watching.stop()
+  await stream.stop()
   const patched = await http.merge(`${old}/p`, { spec: { host: "192.0.2.3" } })
   t.deepEqual(patched.body.spec, { host: "192.0.2.3" })
   const list = await http.get(now, { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" })
@@ -321,12 +321,12 @@ test("a new CRD is served at once, and deleting it deletes its objects", async (
     ),
   )
   t.is((await http.post(things, thing("a", { size: 1 }))).status, 201)
-  const watching = await http.watch(things)
+  const stream = await http.watch(things)
   await http.delete(`${crds}/things.example.org`)
-  const lines = await watching.until((all) => all.length === 2)
+  const lines = await stream.until((all) => all.length === 2)
   t.is(lines[1]?.type, "DELETED")
   t.is((await http.get(things)).status, 404)
-  await watching.stop()
+  await stream.stop()
 })
 
 test("integers keep int64 precision in every encoding", async (t) => {
@@ -335,7 +335,7 @@ test("integers keep int64 precision in every encoding", async (t) => {
   const digits = '"most":9223372036854775807,"least":-9007199254740993'
   const json = (name: string) =>
     `{"apiVersion":"example.org/v1","kind":"Thing","metadata":{"name":"${name}"},"spec":{${digits}}}`
-  const watching = await http.watch(things)
+  const stream = await http.watch(things)
   t.true((await http.post(things, json("a"))).text.includes(digits))
   t.true((await http.get(`${things}/a`)).text.includes(digits))
   t.true((await http.get(things)).text.includes(digits))
@@ -347,6 +347,6 @@ test("integers keep int64 precision in every encoding", async (t) => {
   const { status, text } = await http.post(things, json("c").replace("9223372036854775807", "9223372036854775808"))
   t.is(status, 422)
   t.regex(text, /spec\.most in body must be of type integer/)
-  await watching.until((lines) => lines.length === 3)
-  await watching.stop()
+  await stream.until((lines) => lines.length === 3)
+  await stream.stop()
 })

@@ -12,12 +12,12 @@ test("a finalizer blocks deletion until it is removed", async (t) => {
   t.is(second.body.metadata.resourceVersion, first.body.metadata.resourceVersion, "a second delete changes nothing")
   const undelete = await http.merge(`${configMaps}/a`, { metadata: { deletionTimestamp: null } })
   t.is(undelete.body.metadata.deletionTimestamp, first.body.metadata.deletionTimestamp)
-  const watching = await http.watch(configMaps)
+  const stream = await http.watch(configMaps)
   await http.merge(`${configMaps}/a`, { metadata: { finalizers: [] } })
-  const lines = await watching.until((all) => all.length === 2)
+  const lines = await stream.until((all) => all.length === 2)
   t.is(lines[1]?.type, "DELETED")
   t.is((await http.get(`${configMaps}/a`)).status, 404)
-  await watching.stop()
+  await stream.stop()
 })
 
 test("delete preconditions are enforced", async (t) => {
@@ -65,9 +65,9 @@ test("a dependent is deleted with its last owner", async (t) => {
   await http.post(configMaps, configMap("of-a", {}, { ownerReferences: [reference("a", a)] }))
   const { body: child } = await http.get(`${configMaps}/of-a`)
   await http.post(configMaps, configMap("grandchild", {}, { ownerReferences: [reference("of-a", child.metadata.uid)] }))
-  const watching = await http.watch(configMaps)
+  const stream = await http.watch(configMaps)
   await http.delete(`${configMaps}/a`)
-  const lines = await watching.until((all) => all.filter((line) => line.type === "DELETED").length === 3)
+  const lines = await stream.until((all) => all.filter((line) => line.type === "DELETED").length === 3)
   t.deepEqual(
     lines.filter((line) => line.type === "DELETED").map((line) => line.object.metadata.name),
     ["a", "of-a", "grandchild"],
@@ -80,7 +80,7 @@ test("a dependent is deleted with its last owner", async (t) => {
   t.is((await http.get(`${configMaps}/of-both`)).status, 200)
   await http.delete(`${configMaps}/b`)
   t.is((await http.get(`${configMaps}/of-both`)).status, 404)
-  await watching.stop()
+  await stream.stop()
 })
 
 test("deletecollection deletes the selected objects", async (t) => {

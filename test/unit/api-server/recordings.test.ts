@@ -13,14 +13,14 @@ function recording(name: string): Exchange[] {
 }
 
 /** Where ours is meant to differ, and why. Everything else must match. */
-const accepted: readonly { readonly when: (exchange: Exchange) => boolean; readonly why: string }[] = [
+const accepted: readonly { readonly when: (exchange: Exchange) => boolean; readonly reason: string }[] = [
   {
     when: ({ request }) => request.path.startsWith("/openapi/"),
-    why: "the documents hold what kubectl reads of them, not the real server's two megabytes",
+    reason: "the documents hold what kubectl reads of them, not the real server's two megabytes",
   },
   {
     when: ({ response }) => typeof response.body === "string" && response.body.startsWith("(binary"),
-    why: "answers are JSON, which such clients name as their second choice; only the length was recorded",
+    reason: "answers are JSON, which such clients name as their second choice; only the length was recorded",
   },
 ]
 

@@ -57,13 +57,13 @@ test("a Unix socket and a TCP address show the same cluster", async (t) => {
   const { http } = await server(t, { listen: [{ socket }, {}] })
   await http.post(configMaps, configMap("a"))
   const text = await new Promise<string>((resolve, reject) => {
-    const ask = request({ socketPath: socket, path: `${configMaps}/a` }, (answer) => {
+    const outgoing = request({ socketPath: socket, path: `${configMaps}/a` }, (answer) => {
       let all = ""
       answer.on("data", (chunk: Buffer) => (all += chunk.toString()))
       answer.on("end", () => resolve(all))
     })
-    ask.on("error", reject)
-    ask.end()
+    outgoing.on("error", reject)
+    outgoing.end()
   })
   t.is((JSON.parse(text) as { metadata: { name: string } }).metadata.name, "a")
 })

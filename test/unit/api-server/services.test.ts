@@ -248,9 +248,9 @@ test("with node port allocation disabled, existing ports stay, removed ones are 
   t.is(late.body.spec.ports[0].nodePort, body.spec.ports[0].nodePort)
   const out = await http.put(`${services}/s`, service("s", { allocateLoadBalancerNodePorts: false }))
   t.false("nodePort" in out.body.spec.ports[0], out.body.message)
-  const given = { allocateLoadBalancerNodePorts: false, ports: [{ port: 80, nodePort: 30_123 }] }
-  t.is((await http.post(services, service("a", given))).body.spec.ports[0].nodePort, 30_123)
-  t.is((await http.post(services, service("b", given))).status, 422)
+  const spec = { allocateLoadBalancerNodePorts: false, ports: [{ port: 80, nodePort: 30_123 }] }
+  t.is((await http.post(services, service("a", spec))).body.spec.ports[0].nodePort, 30_123)
+  t.is((await http.post(services, service("b", spec))).status, 422)
 })
 
 const dual = { serviceCidrs: ["10.96.0.0/16", "fd00:96::/112"] }

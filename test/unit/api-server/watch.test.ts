@@ -5,11 +5,11 @@ import { configMap, configMaps, server, service, services } from "./client.ts"
 test("a watch without a version sends the existing objects, then every change", async (t) => {
   const { http } = await server(t)
   await http.post(configMaps, configMap("a"))
-  const watching = await http.watch(configMaps)
-  await watching.until((lines) => lines.length === 1)
+  const stream = await http.watch(configMaps)
+  await stream.until((lines) => lines.length === 1)
   await http.merge(`${configMaps}/a`, { data: { x: "1" } })
   await http.delete(`${configMaps}/a`)
-  const lines = await watching.until((all) => all.length === 3)
+  const lines = await stream.until((all) => all.length === 3)
   t.deepEqual(
     lines.map((line) => [line.type, line.object.data ?? null]),
     [
@@ -20,52 +20,52 @@ test("a watch without a version sends the existing objects, then every change", 
   )
   const versions = lines.map((line) => Number(line.object.metadata.resourceVersion))
   t.true((versions[0] ?? 0) < (versions[1] ?? 0) && (versions[1] ?? 0) < (versions[2] ?? 0))
-  await watching.stop()
+  await stream.stop()
 })
 
 test("a watch from a version replays what came after it and nothing before", async (t) => {
   const { http } = await server(t)
   const first = await http.post(configMaps, configMap("a"))
   await http.post(configMaps, configMap("b"))
-  const watching = await http.watch(`${configMaps}?resourceVersion=${first.body.metadata.resourceVersion}`)
+  const stream = await http.watch(`${configMaps}?resourceVersion=${first.body.metadata.resourceVersion}`)
   await http.post(configMaps, configMap("c"))
-  const lines = await watching.until((all) => all.length === 2)
+  const lines = await stream.until((all) => all.length === 2)
   t.deepEqual(
     lines.map((line) => line.object.metadata.name),
     ["b", "c"],
   )
-  await watching.stop()
+  await stream.stop()
 })
 
 test("an object that enters or leaves a selector is added or deleted", async (t) => {
   const { http } = await server(t)
   await http.post(configMaps, configMap("a"))
-  const watching = await http.watch(`${configMaps}?labelSelector=on%3Dyes`)
+  const stream = await http.watch(`${configMaps}?labelSelector=on%3Dyes`)
   await http.merge(`${configMaps}/a`, { metadata: { labels: { on: "yes" } } })
   await http.merge(`${configMaps}/a`, { data: { x: "1" } })
   await http.merge(`${configMaps}/a`, { metadata: { labels: { on: "no" } } })
   await http.merge(`${configMaps}/a`, { data: { x: "2" } })
   await http.merge(`${configMaps}/a`, { metadata: { labels: { on: "yes" } } })
-  const lines = await watching.until((all) => all.length === 4)
+  const lines = await stream.until((all) => all.length === 4)
   t.deepEqual(
     lines.map((line) => line.type),
     ["ADDED", "MODIFIED", "DELETED", "ADDED"],
   )
   t.is(lines[2]?.object.metadata.labels?.on, "yes", "the last form that was in view")
-  await watching.stop()
+  await stream.stop()
 })
 
 test("a watch from a compacted version gets 410 in the stream, and the stream ends", async (t) => {
   const { http } = await server(t, { historyEvents: 3 })
   const { body } = await http.post(configMaps, configMap("a"))
   for (const x of ["1", "2", "3", "4"]) await http.merge(`${configMaps}/a`, { data: { x } })
-  const watching = await http.watch(`${configMaps}?resourceVersion=${body.metadata.resourceVersion}`)
-  await watching.untilEnd()
-  t.is(watching.status, 200)
-  t.is(watching.lines.length, 1)
-  t.is(watching.lines[0]?.type, "ERROR")
-  t.is(watching.lines[0]?.object.code, 410)
-  t.is(watching.lines[0]?.object.reason, "Expired")
+  const stream = await http.watch(`${configMaps}?resourceVersion=${body.metadata.resourceVersion}`)
+  await stream.untilEnd()
+  t.is(stream.status, 200)
+  t.is(stream.lines.length, 1)
+  t.is(stream.lines[0]?.type, "ERROR")
+  t.is(stream.lines[0]?.object.code, 410)
+  t.is(stream.lines[0]?.object.reason, "Expired")
 })
 
 test("the watch history keeps exactly the latest events", async (t) => {
@@ -92,9 +92,9 @@ test("bookmarks are sent only if allowed, and carry a version to resume from", a
   const { body } = await http.get(configMaps)
   const from = body.metadata.resourceVersion
   const silent = await http.watch(`${configMaps}?resourceVersion=${from}`)
-  const watching = await http.watch(`${configMaps}?resourceVersion=${from}&allowWatchBookmarks=true`)
+  const stream = await http.watch(`${configMaps}?resourceVersion=${from}&allowWatchBookmarks=true`)
   await http.post(services, service("elsewhere"))
-  const lines = await watching.until((all) =>
+  const lines = await stream.until((all) =>
     all.some((line) => Number(line.object.metadata.resourceVersion) > Number(from)),
   )
   const bookmark = lines.at(-1)
@@ -105,15 +105,15 @@ test("bookmarks are sent only if allowed, and carry a version to resume from", a
   await onward.until((all) => all.length === 1)
   await silent.until((all) => all.length === 1)
   t.is(silent.lines[0]?.type, "ADDED")
-  await Promise.all([silent.stop(), watching.stop(), onward.stop()])
+  await Promise.all([silent.stop(), stream.stop(), onward.stop()])
 })
 
 test("timeoutSeconds ends the stream, with a last bookmark", async (t) => {
   const { http } = await server(t)
-  const watching = await http.watch(`${configMaps}?timeoutSeconds=1&allowWatchBookmarks=true&resourceVersion=0`)
-  await watching.untilEnd()
+  const stream = await http.watch(`${configMaps}?timeoutSeconds=1&allowWatchBookmarks=true&resourceVersion=0`)
+  await stream.untilEnd()
   t.deepEqual(
-    watching.lines.map((line) => [line.type, line.object.metadata.annotations ?? null]),
+    stream.lines.map((line) => [line.type, line.object.metadata.annotations ?? null]),
     [
       ["BOOKMARK", { "k8s.io/initial-events-end": "true" }],
       ["BOOKMARK", null],
@@ -137,24 +137,24 @@ test("a watch from a future version is rejected", async (t) => {
 
 test("a watch as a Table names the columns once", async (t) => {
   const { http } = await server(t)
-  const watching = await http.watch(services, { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" })
-  await watching.until((all) => all.length === 1)
+  const stream = await http.watch(services, { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" })
+  await stream.until((all) => all.length === 1)
   await http.post(services, service("web"))
-  const lines = await watching.until((all) => all.length === 2)
+  const lines = await stream.until((all) => all.length === 2)
   t.is(lines[0]?.object.columnDefinitions?.[0].name, "Name")
   t.is(lines[1]?.object.columnDefinitions, null)
   t.is(lines[1]?.object.rows[0].cells[0], "web")
-  await watching.stop()
+  await stream.stop()
 })
 
 test("a namespaced watch does not see other namespaces", async (t) => {
   const { http } = await server(t)
-  const watching = await http.watch("/api/v1/namespaces/kube-system/configmaps")
+  const stream = await http.watch("/api/v1/namespaces/kube-system/configmaps")
   await http.post(configMaps, configMap("a"))
   await http.post("/api/v1/namespaces/kube-system/configmaps", configMap("b"))
-  const lines = await watching.until((all) => all.length === 1)
+  const lines = await stream.until((all) => all.length === 1)
   t.is(lines[0]?.object.metadata.name, "b")
-  await watching.stop()
+  await stream.stop()
 })
 
 test("a watcher that does not read is disconnected, and others continue", async (t) => {
@@ -182,9 +182,9 @@ test("a watcher that does not read is disconnected, and others continue", async 
 
 test("closeWatches ends every stream, as a restart would", async (t) => {
   const { api, http } = await server(t)
-  const watching = await http.watch(configMaps)
+  const stream = await http.watch(configMaps)
   await http.get("/readyz")
   api.closeWatches()
-  await watching.untilEnd()
+  await stream.untilEnd()
   t.is(api.counts().watches, 0)
 })

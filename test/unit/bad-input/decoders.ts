@@ -22,21 +22,21 @@ export interface Target {
   readonly name: string
   /** Good inputs, to be spoiled. */
   readonly good: readonly Uint8Array[]
-  readonly longest: number
+  readonly maxBytes: number
   /** A sentence when something is wrong with the outcome; an exception is wrong in any case. */
   try(bytes: Uint8Array): string | undefined
 }
 
 const ours = Uint8Array.of(2, 0, 0, 0, 0, 1)
-const asker = Uint8Array.of(2, 0, 0, 0, 0, 2)
+const clientMac = Uint8Array.of(2, 0, 0, 0, 0, 2)
 const [vip, vip6] = [ip("192.0.2.10"), ip("2001:db8::10")]
 const answers = new Map<Ip, "here" | "elsewhere">([
   [vip, "here"],
   [vip6, "here"],
   [ip("192.0.2.11"), "elsewhere"],
 ])
-const ask = { mac: asker, senderIp: ip("192.0.2.1"), target: vip }
-const ask6 = { mac: asker, senderIp: ip("fe80::2"), target: vip6 }
+const request4 = { mac: clientMac, senderIp: ip("192.0.2.1"), target: vip }
+const request6 = { mac: clientMac, senderIp: ip("fe80::2"), target: vip6 }
 
 /** Nothing of a reply may go to all, come from another than us, or be about another address than the one asked for. */
 function judged(
@@ -46,8 +46,8 @@ function judged(
   if (verdict.decision === "drop") return undefined
   const { target, frame, senderMac } = verdict
   if (answers.get(target) !== "here") return `a reply for ${target}`
-  const [asked, reply] = [decodeFrame(request), decodeFrame(frame)]
-  if (!asked.ok || !reply.ok) return "a reply to what is no frame"
+  const [probe, reply] = [decodeFrame(request), decodeFrame(frame)]
+  if (!probe.ok || !reply.ok) return "a reply to what is no frame"
   if (!sameBytes(reply.value.source, ours)) return "a reply in another's name"
   if (sameBytes(senderMac, ours) || isGroupMac(senderMac)) return "a reply to ourselves, or to all"
   return undefined
@@ -94,41 +94,41 @@ export const targets: readonly Target[] = [
   {
     name: "ARP requests",
     good: [
-      arpRequestFrame({ ...ask, to: undefined }),
-      arpRequestFrame({ ...ask, to: ours }),
-      ...gratuitousFrames(asker, vip),
+      arpRequestFrame({ ...request4, to: undefined }),
+      arpRequestFrame({ ...request4, to: ours }),
+      ...gratuitousFrames(clientMac, vip),
     ],
-    longest: 120,
+    maxBytes: 120,
     try: (bytes) => judged(respondToArp(bytes, ours, answers), bytes),
   },
   {
     name: "ARP claims",
-    good: gratuitousFrames(asker, vip),
-    longest: 120,
+    good: gratuitousFrames(clientMac, vip),
+    maxBytes: 120,
     try: (bytes) => shaped(decodeArpClaim(bytes)),
   },
   {
     name: "neighbour solicitations",
-    good: [solicitationFrame({ ...ask6, to: undefined }), solicitationFrame({ ...ask6, to: ours })],
-    longest: 160,
+    good: [solicitationFrame({ ...request6, to: undefined }), solicitationFrame({ ...request6, to: ours })],
+    maxBytes: 160,
     try: (bytes) => judged(respondToNdp(bytes, ours, answers), bytes),
   },
   {
     name: "neighbour advertisements",
-    good: [unsolicitedFrame(asker, vip6)],
-    longest: 160,
+    good: [unsolicitedFrame(clientMac, vip6)],
+    maxBytes: 160,
     try: (bytes) => shaped(decodeAdvertisementClaim(bytes)),
   },
   {
     name: "gossip packets",
     good: [compound, encodeCompressed(compound), ...messages, encodePacket(compound, plain)],
-    longest: 400,
+    maxBytes: 400,
     try: (bytes) => shaped(decodePacket(bytes, security)),
   },
   {
     name: "gossip packets with a key",
     good: [encodePacket(compound, { ...plain, sealing: { key, nonce } })],
-    longest: 400,
+    maxBytes: 400,
     try(bytes) {
       const decoded = decodePacket(bytes, sealed)
       return decoded.ok && !isGenuine(bytes) ? "a forged packet was taken" : undefined
@@ -137,14 +137,14 @@ export const targets: readonly Target[] = [
   {
     name: "gossip packets from a ring that has the key",
     good: [compound, encodeCompressed(compound), ...messages],
-    longest: 400,
+    maxBytes: 400,
     try: (bytes) => shaped(decodePacket(encrypt(bytes, { key, nonce }, label), sealed)),
   },
-  { name: "gossip streams", good: [stream], longest: 500, try: streamed },
+  { name: "gossip streams", good: [stream], maxBytes: 500, try: streamed },
   {
     name: "LZW",
     good: [encodeCompressed(compound).subarray(4)],
-    longest: 600,
+    maxBytes: 600,
     try: (bytes) => shaped(lzwDecompress(bytes, 40_000)),
   },
   {
@@ -158,10 +158,10 @@ export const targets: readonly Target[] = [
         downLinks: { interfaces: [7], subnets: [{ interface: 7, prefix: "192.0.2.0/24" }] },
       }),
     ],
-    longest: 512,
+    maxBytes: 512,
     try(bytes) {
-      const mark = decodeNodeMeta(bytes)
-      return mark !== undefined && mark.macs.length > 84 ? "more MACs than fit" : undefined
+      const nodeMeta = decodeNodeMeta(bytes)
+      return nodeMeta !== undefined && nodeMeta.macs.length > 84 ? "more MACs than fit" : undefined
     },
   },
 ]
@@ -186,7 +186,7 @@ function streamed(bytes: Uint8Array): string | undefined {
 /** The first thing that went wrong, with the bytes. */
 export function fire(target: Target, mutator: Mutator, count: number): string | undefined {
   for (let i = 0; i < count; i++) {
-    const bytes = mutator.next(target.good, target.longest)
+    const bytes = mutator.next(target.good, target.maxBytes)
     try {
       const wrong = target.try(bytes)
       if (wrong !== undefined) return `${target.name}: ${wrong}: ${hex(bytes)}`

@@ -8,13 +8,13 @@ import { cluster, web } from "../../support/liveness/cluster.ts"
 import { targets } from "./decoders.ts"
 import { Mutator } from "./mutator.ts"
 
-function sender(environment: Environment, heard: (bytes: Uint8Array) => void = () => undefined) {
+function sender(environment: Environment, onFrame: (bytes: Uint8Array) => void = () => undefined) {
   const links = environment.packets.interfaces()
   const link = links.ok ? links.value[0] : undefined
   if (link === undefined) throw new Error("no interface")
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: "arp-claim" },
-    { frame: heard, error: () => undefined },
+    { frame: onFrame, error: () => undefined },
   )
   if (!opened.ok) throw new Error(opened.error.message)
   return { mac: link.mac, send: (frame: Uint8Array) => void opened.value.send(frame) }

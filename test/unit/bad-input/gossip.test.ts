@@ -17,7 +17,7 @@ interface Node {
   counters(): Promise<GossipCounters>
 }
 
-function scene(seed: number) {
+function setUp(seed: number) {
   const sim = simulate(seed)
   const crashes: string[] = []
   const start = (host: string, address: string, over: Partial<GossipConfig>, peers: readonly string[]): Node => {
@@ -49,12 +49,12 @@ function scene(seed: number) {
       states: () => Object.fromEntries(members.map(({ name, state }) => [name, state])),
       addressOf: (name) => members.find((member) => member.name === name)?.address,
       async counters() {
-        const asked = system.ask<GossipCommand, GossipCounters>(
+        const response = system.ask<GossipCommand, GossipCounters>(
           gossip,
           (replyTo) => ({ kind: "counters", replyTo }),
           5000,
         )
-        const answer = await sim.settle(asked, { withinMs: 6000 })
+        const answer = await sim.settle(response, { withinMs: 6000 })
         if (!answer.ok) throw new Error(answer.error.kind)
         return answer.value
       },
@@ -66,7 +66,7 @@ function scene(seed: number) {
 const both = ["10.0.0.1", "10.0.0.2"]
 
 test("two rings with different keys on one network stay separate, and count each other's packets", async (t) => {
-  const { sim, start, crashes } = scene(1)
+  const { sim, start, crashes } = setUp(1)
   const all = [...both, "10.0.0.3"]
   const a = start("a", "10.0.0.1", { secretKey: "one" }, all)
   start("b", "10.0.0.2", { secretKey: "one" }, all)
@@ -74,16 +74,16 @@ test("two rings with different keys on one network stay separate, and count each
   await sim.runFor(120_000)
   t.deepEqual(a.states(), { a: "alive", b: "alive" })
   t.deepEqual(c.states(), { c: "alive" })
-  const faults = (await c.counters()).faults
+  const errors = (await c.counters()).faults
   t.true(
-    Object.keys(faults).some((fault) => fault.startsWith("stream-") || fault.startsWith("packet-")),
-    JSON.stringify(faults),
+    Object.keys(errors).some((error) => error.startsWith("stream-") || error.startsWith("packet-")),
+    JSON.stringify(errors),
   )
   t.deepEqual(crashes, [])
 })
 
 test("a duplicate node name stays with its first holder, and both nodes report the conflict", async (t) => {
-  const { sim, start, crashes } = scene(2)
+  const { sim, start, crashes } = setUp(2)
   const a = start("a", "10.0.0.1", {}, both)
   const b = start("b", "10.0.0.2", {}, both)
   await sim.runFor(5000)
@@ -104,7 +104,7 @@ test("a duplicate node name stays with its first holder, and both nodes report t
 for (const secretKey of ["one", undefined]) {
   const how = secretKey === undefined ? "without a key" : "with a key"
   test(`the ring survives thousands of malformed datagrams and streams, ${how}`, async (t) => {
-    const { sim, start, crashes } = scene(3)
+    const { sim, start, crashes } = setUp(3)
     const over = secretKey === undefined ? {} : { secretKey }
     const a = start("a", "10.0.0.1", over, both)
     const b = start("b", "10.0.0.2", over, both)
@@ -128,14 +128,14 @@ for (const secretKey of ["one", undefined]) {
     await sim.runFor(120_000)
     t.is(a.states()["b"], "alive")
     t.is(b.states()["a"], "alive")
-    const { faults } = await a.counters()
-    t.true(Object.values(faults).reduce((sum, count) => sum + count, 0) > 500, JSON.stringify(faults))
+    const { faults: errors } = await a.counters()
+    t.true(Object.values(errors).reduce((sum, count) => sum + count, 0) > 500, JSON.stringify(errors))
     t.deepEqual(crashes, [])
   })
 }
 
 test("a forged dead message at the highest incarnation is ignored and logged", async (t) => {
-  const { sim, start, crashes } = scene(5)
+  const { sim, start, crashes } = setUp(5)
   const nodes = both.map((address, i) => start(["a", "b"][i] ?? "", address, {}, both))
   await sim.runFor(5000)
   const { network } = sim.environment("mallory", { addresses: ["10.0.0.9"] })

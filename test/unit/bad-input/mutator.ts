@@ -8,21 +8,21 @@ export class Mutator {
     this.#random = fixedRandom(seed)
   }
 
-  next(good: readonly Uint8Array[], longest: number): Uint8Array {
+  next(good: readonly Uint8Array[], maxBytes: number): Uint8Array {
     const from = good[this.#below(good.length)]
-    if (from === undefined || this.#below(8) === 0) return this.#noise(this.#below(longest + 1))
-    const bytes = this.#sized(from, longest)
+    if (from === undefined || this.#below(8) === 0) return this.#noise(this.#below(maxBytes + 1))
+    const bytes = this.#sized(from, maxBytes)
     for (let changes = this.#below(4); changes >= 0 && bytes.length > 0; changes--) this.#spoil(bytes)
     return bytes
   }
 
   /** As it is, cut short, longer than it says, or with the end of another one. */
-  #sized(from: Uint8Array, longest: number): Uint8Array {
+  #sized(from: Uint8Array, maxBytes: number): Uint8Array {
     switch (this.#below(6)) {
       case 0:
         return Uint8Array.from(from.subarray(0, this.#below(from.length + 1)))
       case 1: {
-        const more = this.#noise(this.#below(Math.max(1, longest - from.length)))
+        const more = this.#noise(this.#below(Math.max(1, maxBytes - from.length)))
         return Uint8Array.from([...from, ...more])
       }
       default:

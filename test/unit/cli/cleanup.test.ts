@@ -28,8 +28,8 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   fs.writeFileSync(file, kubeconfig(server.url))
   const cleanup = (...args: readonly string[]) =>
     new Promise<{ readonly code: number; readonly out: string; readonly error: string }>((resolve) =>
-      execFile(process.execPath, ["bin/troupe.mjs", "cleanup", "--kubeconfig", file, ...args], (error, out, said) =>
-        resolve({ code: error ? Number(error.code) : 0, out, error: said }),
+      execFile(process.execPath, ["bin/troupe.mjs", "cleanup", "--kubeconfig", file, ...args], (error, out, output) =>
+        resolve({ code: error ? Number(error.code) : 0, out, error: output }),
       ),
     )
   const ingress = [{ ip: "192.0.2.1" }]

@@ -29,7 +29,7 @@ async function collected(args: readonly string[], cwd: string) {
 }
 
 /** Returns a port that is currently free. */
-async function nobodysPort(): Promise<number> {
+async function unusedPort(): Promise<number> {
   const server = net.createServer().listen(0, "127.0.0.1")
   await once(server, "listening")
   const { port } = server.address() as AddressInfo
@@ -310,7 +310,7 @@ requires(linux).serial(
     })
     const daemon = controller("one")
     await until(async () => (await daemon.debugGet("/healthz")) === "ok\n", 60_000)
-    const gone = kubeconfig(`http://127.0.0.1:${await nobodysPort()}`)
+    const gone = kubeconfig(`http://127.0.0.1:${await unusedPort()}`)
     const socket = path.join(directory, "one.sock")
     const ran = await collected(
       ["--kubeconfig", gone, "--out", "here.tar.gz", "--local", "--socket", socket],
@@ -323,7 +323,7 @@ requires(linux).serial(
     t.regex(errors, /^the cluster: nothing listens at http:\/\/127\.0\.0\.1:\d+ \(connection refused\)$/m)
     t.regex(files.get("local/interface-settings.txt") ?? "", /^lo\.arp_ignore = \d+$/m)
 
-    for (const [args, sentence] of [
+    for (const [args, message] of [
       [["--kubeconfig", "/nowhere"], /^troupe: kubeconfig \/nowhere does not exist\n$/],
       [["--kubeconfig", gone, "--out", "/nowhere/x.tar.gz"], /^troupe: \/nowhere\/x\.tar\.gz cannot be written: /],
       [["--since", "soon"], /^troupe: --since soon: expected a duration/],
@@ -331,7 +331,7 @@ requires(linux).serial(
     ] as const) {
       const refused = await collected(args, directory)
       t.is(refused.code, 1)
-      t.regex(refused.error, sentence)
+      t.regex(refused.error, message)
     }
   },
 )

@@ -68,14 +68,14 @@ test("config check reads standard input and directories, prints text or JSON, an
 })
 
 test("an error is one line with exit code 1", async (t) => {
-  for (const [args, sentence] of [
+  for (const [args, message] of [
     [["config", "check", "-f", "/nowhere"], "troupe: /nowhere cannot be read: no such file or directory\n"],
     [["plan", "-f", "-", "--kubeconfig", "/nowhere"], "troupe: kubeconfig /nowhere does not exist\n"],
     [["explain", "service", "web", "--state", "-"], "troupe: Service default/web not found.\n"],
     [["explain", "service", "a/web", "--state", "-"], "troupe: Service a/web not found.\n"],
     [["migrate", "configmap", "-f", "-"], "troupe: failed to generate resources: not a configmap\n"],
   ] as const)
-    t.deepEqual(await troupe(args, yaml(pool("a", ["10.0.0.0/24"]))), { code: 1, out: "", err: sentence })
+    t.deepEqual(await troupe(args, yaml(pool("a", ["10.0.0.0/24"]))), { code: 1, out: "", err: message })
 })
 
 test("a file with nothing to check is an error", async (t) => {

@@ -117,12 +117,12 @@ test("each mode rejects unsupported settings", (t) => {
 
 test("an alias that no file defines may be in the cluster", (t) => {
   const advertisement = resource("BGPAdvertisement", "b", "{communities: [vpn]}")
-  const fault = 'invalid community format: vpn\ninvalid community "vpn" in BGP advertisement'
+  const error = 'invalid community format: vpn\ninvalid community "vpn" in BGP advertisement'
   const hint = "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects."
   const at = "7 BGPAdvertisement metallb-system/b spec.communities"
   const errors = (found: readonly string[]) => found.filter((line) => !line.startsWith("warning"))
-  t.deepEqual(errors(check(advertisement)), [`${at}: ${fault}${hint}`])
-  t.deepEqual(errors(check(advertisement, { complete: true })), [`${at}: ${fault}`])
+  t.deepEqual(errors(check(advertisement)), [`${at}: ${error}${hint}`])
+  t.deepEqual(errors(check(advertisement, { complete: true })), [`${at}: ${error}`])
 })
 
 test("a missing Secret is a warning, and a missing BFD profile is an error", (t) => {

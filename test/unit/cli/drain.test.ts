@@ -24,47 +24,47 @@ const { to: _, ...lonely } = service({ alone: true })
 function speaker(status: DrainStatus | undefined) {
   const drained: boolean[] = []
   const handler = drainHandler({ status: async () => status, drain: (on) => void drained.push(on) })
-  const ask = (method: string, query = "", path = "/debug/drain") =>
+  const request = (method: string, query = "", path = "/debug/drain") =>
     handler({ method, path, query: new URLSearchParams(query), local: true, header: () => "", body: "" })
-  return { ask, drained }
+  return { request, drained }
 }
 
 test("GET reads the drain status, POST drains, and DELETE undrains", async (t) => {
   const status = statusOf(service())
-  const { ask, drained } = speaker(status)
-  t.is(await ask("GET", "", "/debug/other"), undefined)
-  t.deepEqual(JSON.parse((await ask("GET"))?.body ?? ""), status)
+  const { request, drained } = speaker(status)
+  t.is(await request("GET", "", "/debug/other"), undefined)
+  t.deepEqual(JSON.parse((await request("GET"))?.body ?? ""), status)
   t.deepEqual(drained, [])
-  t.is((await ask("POST"))?.status, 200)
-  t.is((await ask("DELETE"))?.status, 200)
+  t.is((await request("POST"))?.status, 200)
+  t.is((await request("DELETE"))?.status, 200)
   t.deepEqual(drained, [true, false])
-  t.is((await ask("PUT"))?.status, 405)
+  t.is((await request("PUT"))?.status, 405)
 })
 
 test("draining the only eligible node needs force", async (t) => {
-  const { ask, drained } = speaker(
+  const { request, drained } = speaker(
     statusOf(service(), lonely, service({ service: "a/b", protocol: "bgp", alone: true })),
   )
-  t.like(await ask("POST"), {
+  t.like(await request("POST"), {
     status: 409,
     body: "no other node can announce default/web (layer2), a/b (bgp); use --force to drain anyway\n",
   })
   t.deepEqual(drained, [])
-  t.is((await ask("POST", "force=true"))?.status, 200)
+  t.is((await request("POST", "force=true"))?.status, 200)
   t.deepEqual(drained, [true])
   const many = speaker(statusOf(...Array.from({ length: 30 }, (_, i) => ({ ...lonely, service: `a/s-${i}` }))))
-  t.regex((await many.ask("POST"))?.body ?? "", /a\/s-4 \(layer2\) and 25 more;/)
+  t.regex((await many.request("POST"))?.body ?? "", /a\/s-4 \(layer2\) and 25 more;/)
 })
 
 test("a second drain needs no force", async (t) => {
-  const { ask, drained } = speaker({ ...statusOf({ ...lonely, state: "nobody" }), command: true })
-  t.is((await ask("POST"))?.status, 200)
+  const { request, drained } = speaker({ ...statusOf({ ...lonely, state: "nobody" }), command: true })
+  t.is((await request("POST"))?.status, 200)
   t.deepEqual(drained, [true])
 })
 
 test("a speaker that does not respond is reported", async (t) => {
-  const { ask, drained } = speaker(undefined)
-  t.is((await ask("POST"))?.status, 503)
+  const { request, drained } = speaker(undefined)
+  t.is((await request("POST"))?.status, 503)
   t.deepEqual(drained, [])
 })
 

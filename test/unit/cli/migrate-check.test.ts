@@ -315,7 +315,7 @@ test("scrape annotations are compared with the new metrics endpoint", (t) => {
 })
 
 test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
-  const fateOf = (expr: string) => {
+  const findingFor = (expr: string) => {
     const rule = {
       apiVersion: "monitoring.coreos.com/v1",
       kind: "PrometheusRule",
@@ -324,10 +324,10 @@ test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
     }
     return check(...installedMetalLB(), rule).findings.find(({ what }) => what.startsWith("PrometheusRule"))?.fate
   }
-  t.is(fateOf("metallb_bgp_session_up == 0"), "same")
-  t.is(fateOf("frrk8s_bgp_session_up == 0"), "lost")
-  t.is(fateOf('go_goroutines{job="metallb"} > 500'), "lost")
-  t.is(fateOf('go_goroutines{job="etcd"} > 500'), undefined)
+  t.is(findingFor("metallb_bgp_session_up == 0"), "same")
+  t.is(findingFor("frrk8s_bgp_session_up == 0"), "lost")
+  t.is(findingFor('go_goroutines{job="metallb"} > 500'), "lost")
+  t.is(findingFor('go_goroutines{job="etcd"} > 500'), undefined)
 })
 
 test("without MetalLB, the check explains how to install", (t) => {

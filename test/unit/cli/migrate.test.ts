@@ -20,7 +20,7 @@ function migrated(config: string, namespace?: string) {
   if (!result.ok) throw new Error(result.error)
   return { yaml: resourcesYaml(result.value.resources), changes: result.value.changes }
 }
-const fault = (text: string, onlyData = true): string => {
+const errorOf = (text: string, onlyData = true): string => {
   const result = migrateConfigMap(text, onlyData)
   return result.ok ? "" : result.error
 }
@@ -239,7 +239,7 @@ for (const [name, result] of [
 ] as const)
   test(`pool name ${name}`, (t) => {
     const pools = `address-pools: [{name: "${name}", protocol: layer2, addresses: [10.0.0.0/24]}]`
-    if (result === undefined) return void t.is(fault(pools), `failed to make IpAddressPool K8S compatible: ${name}`)
+    if (result === undefined) return void t.is(errorOf(pools), `failed to make IpAddressPool K8S compatible: ${name}`)
     const found = migrateConfigMap(pools, true)
     if (!found.ok) return void t.fail(found.error)
     const { resources, changes } = found.value
@@ -248,34 +248,34 @@ for (const [name, result] of [
   })
 
 test("conversion errors use MetalLB's messages where it has them", (t) => {
-  t.is(fault("apiVersion: v1\nkind: Secret\n", false), "not a configmap")
-  t.is(fault(configMap("").replace("|", "''"), false), "bad ConfigMap: no data")
-  t.regex(fault("peers: ["), /^the configuration is not YAML: /)
-  const peer = (more: string) => fault(`peers: [{my-asn: 1, peer-asn: 2, peer-address: 10.0.0.1, ${more}}]`)
+  t.is(errorOf("apiVersion: v1\nkind: Secret\n", false), "not a configmap")
+  t.is(errorOf(configMap("").replace("|", "''"), false), "bad ConfigMap: no data")
+  t.regex(errorOf("peers: ["), /^the configuration is not YAML: /)
+  const peer = (more: string) => errorOf(`peers: [{my-asn: 1, peer-asn: 2, peer-address: 10.0.0.1, ${more}}]`)
   t.is(peer("hold-time: 2s"), 'invalid hold time "2s": must be 0 or >=3s')
   t.is(peer("hold-time: soon"), 'invalid hold time "soon": time: invalid duration "soon"')
   t.is(peer("keepalive-time: x"), 'invalid keepalive time "x": time: invalid duration "x"')
   t.is(peer("peer-port: high"), "peers[0].peer-port must be a whole number")
   t.is(peer("bfd-profile: nobody"), "peer peer1 referencing non existing bfd profile nobody")
-  t.is(fault("peers: [{peer-asn: 2, peer-address: 10.0.0.1}]"), "parsing peer peer1 missing local ASN")
-  t.is(fault("address-pools: [{name: aa, addresses: []}]"), "parsing address pool aa: pool has no prefixes defined")
-  t.is(fault("address-pools: {a: 1}"), "address-pools must be a list")
-  t.is(fault("- 1"), "the configuration must be a mapping")
+  t.is(errorOf("peers: [{peer-asn: 2, peer-address: 10.0.0.1}]"), "parsing peer peer1 missing local ASN")
+  t.is(errorOf("address-pools: [{name: aa, addresses: []}]"), "parsing address pool aa: pool has no prefixes defined")
+  t.is(errorOf("address-pools: {a: 1}"), "address-pools must be a list")
+  t.is(errorOf("- 1"), "the configuration must be a mapping")
 })
 
 test("invalid and duplicate names fail the conversion", (t) => {
   const pools = (...names: readonly string[]) =>
     `address-pools: [${names.map((name, i) => `{name: ${name}, protocol: layer2, addresses: [10.0.${i}.0/24]}`).join(", ")}]`
   t.is(
-    fault(pools("My_Pool", "my-pool")),
+    errorOf(pools("My_Pool", "my-pool")),
     "two would become IPAddressPool metallb-system/my-pool: give one of them another name",
   )
-  t.regex(fault(pools("first pool")), /^IPAddressPool metallb-system\/first pool: Invalid value: "first pool": /)
-  t.regex(fault(pools("pool_")), /^IPAddressPool metallb-system\/pool-: Invalid value: /)
+  t.regex(errorOf(pools("first pool")), /^IPAddressPool metallb-system\/first pool: Invalid value: "first pool": /)
+  t.regex(errorOf(pools("pool_")), /^IPAddressPool metallb-system\/pool-: Invalid value: /)
 })
 
 test("arbitrary text gives resources or an error message", (t) => {
-  const words = fc.constantFrom(
+  const tokens = fc.constantFrom(
     "peers:",
     "address-pools:",
     "- ",
@@ -298,7 +298,7 @@ test("arbitrary text gives resources or an error message", (t) => {
     fc.property(
       fc.oneof(
         fc.string(),
-        fc.array(words).map((all) => all.join("")),
+        fc.array(tokens).map((all) => all.join("")),
       ),
       fc.boolean(),
       (text, onlyData) => {
@@ -316,14 +316,14 @@ test("the ConfigMap is found among other documents, and in a List", (t) => {
   t.is(migrateConfigMap(others + config, false).ok, true)
   t.is(migrateConfigMap(`${config}\n---\n`, false).ok, true)
   t.is(migrateConfigMap(JSON.stringify({ kind: "List", items: [parse(config)] }), false).ok, true)
-  t.regex(fault(`${config}\n---\n${config}`, false), /^2 ConfigMaps with a configuration: give one of them$/)
+  t.regex(errorOf(`${config}\n---\n${config}`, false), /^2 ConfigMaps with a configuration: give one of them$/)
 })
 
 test("misspelled keys are reported, and an empty configuration is an error", (t) => {
   const result = migrateConfigMap("address-pools: [{name: a, adresses: [], addresses: [10.0.0.0/24]}]\npeer: []", true)
   t.deepEqual(result.ok && result.value.unknown, ["peer", "address-pools[0].adresses"])
   t.is(
-    fault("address-pool: [{name: a}]"),
+    errorOf("address-pool: [{name: a}]"),
     "the configuration has no peers and no address-pools; there is only address-pool",
   )
 })

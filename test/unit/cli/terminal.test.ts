@@ -87,11 +87,11 @@ const program = troupeProgram(() => undefined)
 
 test("every help text fits 80 columns, and every command lists its exit codes", (t) => {
   for (const command of all(program)) {
-    let said = ""
-    command.configureOutput({ writeOut: (text) => void (said += text), getOutHelpWidth: () => 80 })
+    let output = ""
+    command.configureOutput({ writeOut: (text) => void (output += text), getOutHelpWidth: () => 80 })
     command.outputHelp()
-    for (const line of said.split("\n")) t.true(line.length <= 80, `${command.name()}: ${line}`)
-    if (command.options.some(({ long }) => long === "--output")) t.regex(said, /Exit code: 0 /, command.name())
+    for (const line of output.split("\n")) t.true(line.length <= 80, `${command.name()}: ${line}`)
+    if (command.options.some(({ long }) => long === "--output")) t.regex(output, /Exit code: 0 /, command.name())
   }
 })
 

@@ -17,8 +17,8 @@ test("without --wait there is one attempt", async (t) => {
 })
 
 test("an invalid timeout is rejected", async (t) => {
-  const ask = async () => ""
-  await t.throwsAsync(repeatUntilOk({ wait: true, timeout: "soon" }, ask, isFine), {
+  const attempt = async () => ""
+  await t.throwsAsync(repeatUntilOk({ wait: true, timeout: "soon" }, attempt, isFine), {
     message: /^--timeout soon: expected a duration/,
   })
 })

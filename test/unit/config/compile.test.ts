@@ -4,7 +4,7 @@ import type { ConfigurationFacts } from "../../../config/facts.ts"
 import type { Snapshot } from "../../../config/snapshot.ts"
 import { bgpNamed, communityNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-const faults = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}): string[] => {
+const errorsOf = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}): string[] => {
   const result = compile({ ...nothing, ...facts }, options)
   return result.ok ? [] : result.error.map(({ text }) => text)
 }
@@ -46,11 +46,11 @@ for (const [addresses, text] of [
   ],
 ] as const)
   test(`pool addresses ${JSON.stringify(addresses)}`, (t) =>
-    t.deepEqual(faults({ pools: [poolNamed("p", { addresses })] }), [`parsing address pool p: ${text}`]))
+    t.deepEqual(errorsOf({ pools: [poolNamed("p", { addresses })] }), [`parsing address pool p: ${text}`]))
 
 test("blocks may not overlap within or across pools, which are checked in name order", (t) => {
   t.deepEqual(
-    faults({
+    errorsOf({
       pools: [
         poolNamed("c", { addresses: ["fc00::/64"] }),
         poolNamed("b", { addresses: ["10.0.0.128-10.0.0.130"] }),
@@ -89,7 +89,7 @@ test("serviceAllocation resolves namespaces, and an empty one matches every Serv
 test("an invalid serviceAllocation is rejected", (t) => {
   const bad = { matchExpressions: [{ key: "", operator: "invalid" }] }
   t.deepEqual(
-    faults({
+    errorsOf({
       pools: [
         poolNamed("p", {
           addresses: ["10.0.0.0/24"],
@@ -254,7 +254,7 @@ for (const [spec, text] of [
   [{ peers: ["x", "x"] }, 'duplicate definition of peers "x"'],
 ] as const)
   test(`BGP advertisement ${JSON.stringify(spec)}`, (t) =>
-    t.is(faults({ nodes, pools, bgpAdvertisements: [bgpNamed("b", spec)] })[0], text))
+    t.is(errorsOf({ nodes, pools, bgpAdvertisements: [bgpNamed("b", spec)] })[0], text))
 
 for (const [text, transient] of [
   ["nope", true],
@@ -266,22 +266,22 @@ for (const [text, transient] of [
   test(`community ${text} of a BGP advertisement: ${transient ? "transient error" : "permanent error"}`, (t) => {
     const bgpAdvertisements = [bgpNamed("b", { communities: [text] })]
     const result = compile({ ...nothing, nodes, pools, bgpAdvertisements })
-    t.deepEqual(result.ok ? [] : result.error.map((fault) => fault.transient), [transient])
+    t.deepEqual(result.ok ? [] : result.error.map((error) => error.transient), [transient])
     const communities = [communityNamed("c", { communities: [{ name: text, value: "1:1" }] })]
-    t.deepEqual(faults({ nodes, pools, communities, bgpAdvertisements }), [], "an alias may have any name")
+    t.deepEqual(errorsOf({ nodes, pools, communities, bgpAdvertisements }), [], "an alias may have any name")
   })
 
 test("a range is compared with the shortest of its blocks", (t) => {
   const range = { nodes, pools: [poolNamed("p", { addresses: ["3.3.3.2-3.3.3.254"] })] }
-  t.deepEqual(faults({ ...range, bgpAdvertisements: [bgpNamed("b", { aggregationLength: 26 })] }), [])
-  t.is(faults({ ...range, bgpAdvertisements: [bgpNamed("b", { aggregationLength: 24 })] }).length, 1)
+  t.deepEqual(errorsOf({ ...range, bgpAdvertisements: [bgpNamed("b", { aggregationLength: 26 })] }), [])
+  t.is(errorsOf({ ...range, bgpAdvertisements: [bgpNamed("b", { aggregationLength: 24 })] }).length, 1)
 })
 
 test("two LOCAL_PREFs conflict only if they apply to the same route", (t) => {
   const conflict =
     "invalid local preference 2: local preferernce 1 was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths"
   const two = (a: object, b: object) =>
-    faults({
+    errorsOf({
       nodes,
       pools: pools.slice(0, 1),
       bgpAdvertisements: [bgpNamed("a", { localPref: 1, ...a }), bgpNamed("b", { localPref: 2, ...b })],
@@ -305,7 +305,7 @@ test("Community objects are validated", (t) => {
     }),
     communityNamed("x", { communities: [{ name: "a", value: "1:1" }] }),
   ]
-  t.deepEqual(faults({ communities }), [
+  t.deepEqual(errorsOf({ communities }), [
     'duplicate definition of community "a"',
     'parsing community "b": invalid community format: x',
   ])
@@ -361,21 +361,21 @@ for (const [spec, text] of [
   ],
 ] as const)
   test(`peer ${JSON.stringify(spec)}`, (t) =>
-    t.is(faults({ peers: [peerNamed("p", { ...good, ...spec })] })[0], `parsing peer p ${text}`))
+    t.is(errorsOf({ peers: [peerNamed("p", { ...good, ...spec })] })[0], `parsing peer p ${text}`))
 
 test("the built-in speaker accepts settings that MetalLB's native mode rejects", (t) => {
   const bfdProfiles = [{ name: "fast", labels: {}, spec: {} }]
   for (const spec of [{ vrf: "red" }, { peerAddress: "", interface: "eth0" }])
-    t.deepEqual(faults({ bfdProfiles, peers: [peerNamed("p", { ...good, ...spec, bfdProfile: "fast" })] }), [])
+    t.deepEqual(errorsOf({ bfdProfiles, peers: [peerNamed("p", { ...good, ...spec, bfdProfile: "fast" })] }), [])
   t.deepEqual(
-    faults({ peers: [peerNamed("p", { ...good, keepaliveTime: "0s", holdTime: "0s", disableMP: true })] }),
+    errorsOf({ peers: [peerNamed("p", { ...good, keepaliveTime: "0s", holdTime: "0s", disableMP: true })] }),
     [],
   )
 })
 
 test("no error contains a password", (t) => {
   const peers = [peerNamed("p", { ...good, myASN: 0, password: "hunter2", passwordSecret: { name: "s" } })]
-  t.notRegex(faults({ peers }).join("\n"), /hunter2/)
+  t.notRegex(errorsOf({ peers }).join("\n"), /hunter2/)
 })
 
 test("a node's view omits peers and BGP advertisements of other nodes, but keeps layer 2 ones", (t) => {
@@ -398,13 +398,13 @@ test("a node's view omits peers and BGP advertisements of other nodes, but keeps
     snapshot.pools.get("v4")?.l2Advertisements.map(({ nodes }) => [...nodes]),
     [["b"]],
   )
-  t.deepEqual(faults(facts), ["parsing peer there missing local ASN", "invalid aggregation length 33 for IPv4"])
-  t.deepEqual(faults(facts, { nodeName: "b" }).length, 2)
+  t.deepEqual(errorsOf(facts), ["parsing peer there missing local ASN", "invalid aggregation length 33 for IPv4"])
+  t.deepEqual(errorsOf(facts, { nodeName: "b" }).length, 2)
 })
 
 test("all errors are reported, beginning with the one at which MetalLB stops", (t) => {
   t.deepEqual(
-    faults({
+    errorsOf({
       pools: [poolNamed("p", { addresses: [] })],
       l2Advertisements: [l2Named("l", { ipAddressPools: ["p", "p"] })],
       bgpAdvertisements: [bgpNamed("b", { peers: ["x", "x"] })],

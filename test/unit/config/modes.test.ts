@@ -5,12 +5,12 @@ import type { BgpMode } from "../../../config/modes.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, communityNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-const faultsOf = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}) => {
+const errorsOf = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}) => {
   const result = compile({ ...nothing, ...facts }, options)
   return result.ok ? [] : result.error
 }
 const texts = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}): string[] =>
-  faultsOf(facts, options).map(({ text }) => text)
+  errorsOf(facts, options).map(({ text }) => text)
 
 const profile = (name: string, spec: BFDProfileSpec = {}) => ({ name, labels: {}, spec })
 const peer = (name: string, more: Partial<BGPPeerSpec> = {}) =>
@@ -19,7 +19,7 @@ const peer = (name: string, more: Partial<BGPPeerSpec> = {}) =>
 const inMode = (mode: BgpMode, facts: Partial<ConfigurationFacts>) =>
   texts({ bfdProfiles: [profile("bfd")], ...facts }, { mode })
 
-for (const [more, says] of [
+for (const [more, message] of [
   [{ keepaliveTime: "30s" }, "keepalive-time set"],
   [{ vrf: "red" }, "vrf set"],
   [{ connectTime: "10s" }, "connect time set"],
@@ -29,13 +29,13 @@ for (const [more, says] of [
   [{ dynamicASN: "internal", peerASN: 0 }, "dynamicASN set"],
   [{ localASN: 64999 }, "localASN set"],
 ] as const satisfies readonly (readonly [Partial<BGPPeerSpec>, string])[]) {
-  test(`MetalLB's native mode rejects: ${says}`, (t) => {
+  test(`MetalLB's native mode rejects: ${message}`, (t) => {
     t.is(
       texts({ peers: [peer("p", more)] }, { mode: "metallb-native" })[0],
-      `peer 10.0.0.1 has ${says} on native bgp mode`,
+      `peer 10.0.0.1 has ${message} on native bgp mode`,
     )
   })
-  test(`FRR mode accepts: ${says}`, (t) => t.deepEqual(inMode("frr", { peers: [peer("p", more)] }), []))
+  test(`FRR mode accepts: ${message}`, (t) => t.deepEqual(inMode("frr", { peers: [peer("p", more)] }), []))
 }
 
 test("MetalLB's native mode prints an empty address for interfaces, names both objects for BFD, and treats keepalive 0 as unset", (t) => {
@@ -144,7 +144,7 @@ test("BFD profiles: limits are in range, names are required and unique", (t) => 
 
 test("a peer's references must exist, unless Secrets are not watched", (t) => {
   const peers = [peer("p", { passwordSecret: { name: "s" }, bfdProfile: "b" })]
-  const found = (facts: Partial<ConfigurationFacts>) => faultsOf({ peers, ...facts }, { mode: "frr" })
+  const found = (facts: Partial<ConfigurationFacts>) => errorsOf({ peers, ...facts }, { mode: "frr" })
   t.deepEqual(found({}), [])
   t.deepEqual(
     found({ bfdProfiles: [], passwordSecrets: [] }).map(({ text, transient }) => [text, transient]),
@@ -207,7 +207,7 @@ test("the first error is the one at which MetalLB stops", (t) => {
     bfdProfiles: [profile("bfd", { minimumTtl: 0 })],
   }
   t.deepEqual(
-    faultsOf(facts, { mode: "metallb-native" }).map(({ object }) => `${object.kind} ${object.name}`),
+    errorsOf(facts, { mode: "metallb-native" }).map(({ object }) => `${object.kind} ${object.name}`),
     ["BGPPeer a", "BFDProfile bfd", "BFDProfile bfd", "BGPPeer a", "BGPPeer b", "Community c", "IPAddressPool p"],
   )
 })

@@ -14,7 +14,7 @@ function read(spec: Partial<BGPPeerSpec>, secrets?: readonly SecretFacts[]): Pee
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value.peers[0]
 }
-const fault = (spec: Partial<BGPPeerSpec>): string | undefined => {
+const errorOf = (spec: Partial<BGPPeerSpec>): string | undefined => {
   const result = compile({ ...nothing, peers: [peerNamed("p", { ...good, ...spec })] })
   return result.ok ? undefined : result.error[0]?.text
 }
@@ -74,7 +74,7 @@ for (const [spec, text] of [
   // MetalLB's rules come first.
   [{ connectTime: "0s", sourceAddress: "s" }, 'invalid source IP "s"'],
 ] as const)
-  test(`a peer is rejected: ${JSON.stringify(spec)}`, (t) => t.is(fault(spec), `parsing peer p ${text}`))
+  test(`a peer is rejected: ${JSON.stringify(spec)}`, (t) => t.is(errorOf(spec), `parsing peer p ${text}`))
 
 const annotated = (text: string) => {
   const peers = [{ ...peerNamed("p", good), annotations: { "troupe.dev/ttl-security-hops": text } }]

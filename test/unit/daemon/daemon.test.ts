@@ -74,7 +74,7 @@ function kubeconfig(server: string): string {
 const quiet = ["--namespace=metallb-system", "--port=0", "--health-probe-port=0"]
 const alone = [...quiet, "--webhook-mode=disabled"]
 
-for (const [what, args, sentence] of [
+for (const [what, args, message] of [
   ["an unknown flag", ["controller", "--nope"], /^troupe: controller: flag provided but not defined: -nope \(/],
   [
     "an unknown log level",
@@ -118,7 +118,7 @@ for (const [what, args, sentence] of [
   test.serial(`${what}: one line on standard error, exit code 1, no stack trace`, async (t) => {
     const { code, error } = await daemon(...args).ended
     t.is(code, 1)
-    t.regex(error, sentence)
+    t.regex(error, message)
     t.notRegex(error, /\n\s+at /)
   })
 }
@@ -266,18 +266,20 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
     "--port=21234",
     `--metrics-cert-dir=${certificates}`,
   )
-  const ask = (at: string) => get({ socketPath: socket }, at).catch(() => undefined)
-  await until("readiness", 45_000, async () => ((await ask("/readyz"))?.status === 200 ? true : undefined))
-  const said = controller.lines().map(({ msg }) => msg)
+  const debugGet = (at: string) => get({ socketPath: socket }, at).catch(() => undefined)
+  await until("readiness", 45_000, async () => ((await debugGet("/readyz"))?.status === 200 ? true : undefined))
+  const messages = controller.lines().map(({ msg }) => msg)
   t.true(
-    said.includes(`cannot open the health port: cannot listen on 0.0.0.0:${port}: the address is in use; retrying`),
+    messages.includes(`cannot open the health port: cannot listen on 0.0.0.0:${port}: the address is in use; retrying`),
   )
   t.true(
-    said.includes(
+    messages.includes(
       `cannot open the metrics port: ${certificates}/tls.crt cannot be read: no such file or directory; retrying`,
     ),
   )
-  const open = async () => [...((await ask("/metrics"))?.body ?? "").matchAll(/^troupe_port_open.port="(\w+)". (\d)/gm)]
+  const open = async () => [
+    ...((await debugGet("/metrics"))?.body ?? "").matchAll(/^troupe_port_open.port="(\w+)". (\d)/gm),
+  ]
   t.deepEqual(
     (await open()).map(([, name, value]) => [name, value]),
     [

@@ -137,7 +137,7 @@ const keepForTheProfile = () => void kept.push(Array.from({ length: 100_000 }, (
 test.serial("CPU and heap profiles describe this process", async (t) => {
   const { handler, stop } = await startProfiling()
   t.teardown(stop)
-  const ask = async (path: string, query = "") => {
+  const debugGet = async (path: string, query = "") => {
     const answer = await handler({
       method: "GET",
       path,
@@ -149,10 +149,10 @@ test.serial("CPU and heap profiles describe this process", async (t) => {
     if (answer === undefined) throw new Error("no answer")
     return answer
   }
-  const profile = ask("/debug/pprof/profile", "seconds=1.5")
-  t.like(await ask("/debug/pprof/profile"), { status: 500 }, "one at a time")
-  const beginMs = performance.now()
-  while (performance.now() < beginMs + 1000) {
+  const profile = debugGet("/debug/pprof/profile", "seconds=1.5")
+  t.like(await debugGet("/debug/pprof/profile"), { status: 500 }, "one at a time")
+  const startMs = performance.now()
+  while (performance.now() < startMs + 1000) {
     spinForTheProfile(performance.now() + 100)
     await new Promise(setImmediate)
   }
@@ -167,13 +167,13 @@ test.serial("CPU and heap profiles describe this process", async (t) => {
   t.false(samples.some(({ stack }) => stack[0]?.startsWith("(idle)")))
 
   for (let i = 0; i < 40; i++) keepForTheProfile()
-  const heap = read(gunzipSync((await ask("/debug/pprof/heap")).bytes ?? ""))
+  const heap = read(gunzipSync((await debugGet("/debug/pprof/heap")).bytes ?? ""))
   t.deepEqual(heap.types, ["inuse_space bytes"])
   const bytes = heap.samples
     .filter(({ stack }) => stack.some((frame) => frame.startsWith("keepForTheProfile ")))
     .reduce((sum, { values }) => sum + (values[0] ?? 0), 0)
   t.true(bytes > 10e6, `${bytes} bytes of ${kept.length} lists`)
   for (const query of ["seconds=0", "seconds=x", "seconds=301"])
-    t.like(await ask("/debug/pprof/profile", query), { status: 400 })
-  t.is((await ask("/debug/pprof/")).status, 200)
+    t.like(await debugGet("/debug/pprof/profile", query), { status: 400 })
+  t.is((await debugGet("/debug/pprof/")).status, 200)
 })

@@ -71,12 +71,12 @@ test("a connection that sends no headers is closed after a few seconds", async (
 test("incomplete bodies share a budget: the oldest is dropped, and a fast client is served", async (t) => {
   const mebibyte = 1024 * 1024
   const server = await opened(t, { limitBytes: mebibyte, budgetBytes: 2 * mebibyte })
-  const most = "x".repeat(mebibyte - 1)
+  const almostFullBody = "x".repeat(mebibyte - 1)
   const slow = await openIdleClients(
     t,
     server.port,
     8,
-    `POST / HTTP/1.1\r\nhost: x\r\ncontent-length: ${mebibyte}\r\n\r\n${most}`,
+    `POST / HTTP/1.1\r\nhost: x\r\ncontent-length: ${mebibyte}\r\n\r\n${almostFullBody}`,
   )
   await until(() => slow.filter(({ closed }) => closed).length === 6)
   t.is(await sendRequest(server.port, { method: "POST" }, "x".repeat(mebibyte)), 200)

@@ -3,7 +3,7 @@ import test from "ava"
 import { judgeNode, type NodeEvidence, type NodeReason, formatNodeReason } from "../../../decisions/dead-node.ts"
 import type { Silence } from "../../../cluster/node-watch/watch.ts"
 
-const says = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): Silence => ({
+const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): Silence => ({
   silentForMs: new Map(Object.entries(silent)),
   answered,
 })
@@ -13,8 +13,8 @@ const nodes = new Map(["alpha", "bravo", "charlie", "delta", "echo", "foxtrot"].
 const evidence: NodeEvidence = {
   node: "delta",
   reports: new Map([
-    ["alpha", says({ delta: 300 }, "bravo", "charlie")],
-    ["bravo", says({ delta: 400 }, "alpha", "charlie")],
+    ["alpha", report({ delta: 300 }, "bravo", "charlie")],
+    ["bravo", report({ delta: 400 }, "alpha", "charlie")],
   ]),
   late: new Set(),
   nodes,
@@ -30,20 +30,20 @@ const reports = (...all: readonly (readonly [string, Silence])[]) => new Map(all
 type Row = readonly [string, Partial<NodeEvidence>, NodeReason["rule"] | "dead"]
 const rows: readonly Row[] = [
   ["two speakers agree", {}, "dead"],
-  ["one speaker alone", { reports: reports(["alpha", says({ delta: 300 }, "bravo")]) }, "single-report"],
+  ["one speaker alone", { reports: reports(["alpha", report({ delta: 300 }, "bravo")]) }, "single-report"],
   [
     "two speakers, but one of them hears nobody: its own link is cut",
-    { reports: reports(["alpha", says({ delta: 300 }, "bravo")], ["bravo", says({ delta: 300 })]) },
+    { reports: reports(["alpha", report({ delta: 300 }, "bravo")], ["bravo", report({ delta: 300 })]) },
     "single-report",
   ],
   [
     "a third speaker hears it",
-    { reports: new Map([...evidence.reports, ["charlie", says({}, "alpha", "bravo", "delta")]]) },
+    { reports: new Map([...evidence.reports, ["charlie", report({}, "alpha", "bravo", "delta")]]) },
     "answers",
   ],
   [
     "another node is silent too: a cut network looks like this",
-    { reports: new Map([...evidence.reports, ["charlie", says({ delta: 300, echo: 300 }, "alpha")]]) },
+    { reports: new Map([...evidence.reports, ["charlie", report({ delta: 300, echo: 300 }, "alpha")]]) },
     "others-silent",
   ],
   ["one of them could not reach the API server until now", { late: new Set(["bravo"]) }, "reported-late"],

@@ -6,7 +6,7 @@ import type { ServiceCondition } from "../../../config/facts.ts"
 const byAlpha = 'split brain: gossip of node "alpha" calls "bravo" dead'
 const byBravo = 'split brain: gossip of node "bravo" calls "alpha" dead'
 const claim = (message: string, fresh = true): Claim => ({ reason: "GossipSplit", message, fresh })
-const says = (message: string): ServiceCondition => ({ status: "True", reason: "GossipSplit", message })
+const conditionWith = (message: string): ServiceCondition => ({ status: "True", reason: "GossipSplit", message })
 const healed: ServiceCondition = { status: "False", reason: "Healed", message: "over" }
 
 type Row = readonly [string, ServiceCondition | undefined, readonly Claim[], string | undefined]
@@ -14,19 +14,24 @@ const rows: readonly Row[] = [
   ["nobody says anything", undefined, [], undefined],
   ["one says it", undefined, [claim(byAlpha)], byAlpha],
   ["again after one that was over", healed, [claim(byAlpha)], byAlpha],
-  ["the Service has these words already", says(byAlpha), [claim(byAlpha)], undefined],
-  ["the other node says it too: the first words stay", says(byAlpha), [claim(byBravo), claim(byAlpha)], undefined],
-  ["only the other node says it now", says(byAlpha), [claim(byBravo)], byBravo],
-  ["nobody says it any more", says(byAlpha), [], "Healed"],
+  ["the Service has these words already", conditionWith(byAlpha), [claim(byAlpha)], undefined],
+  [
+    "the other node says it too: the first words stay",
+    conditionWith(byAlpha),
+    [claim(byBravo), claim(byAlpha)],
+    undefined,
+  ],
+  ["only the other node says it now", conditionWith(byAlpha), [claim(byBravo)], byBravo],
+  ["nobody says it any more", conditionWith(byAlpha), [], "Healed"],
   ["it was over already", healed, [], undefined],
   ["old words make no condition", healed, [claim(byAlpha, false)], undefined],
-  ["old words keep a condition", says(byBravo), [claim(byAlpha, false)], undefined],
+  ["old words keep a condition", conditionWith(byBravo), [claim(byAlpha, false)], undefined],
 ]
 for (const [name, present, claims, expected] of rows) {
   test(name, (t) => {
     const written = conditionToWrite(splitBrain, present, claims)
     if (expected === "Healed") t.like(written, { status: "False", reason: "Healed" })
-    else t.deepEqual(written, expected === undefined ? undefined : says(expected))
+    else t.deepEqual(written, expected === undefined ? undefined : conditionWith(expected))
     // What was written is not written again.
     if (written !== undefined) t.is(conditionToWrite(splitBrain, written, claims), undefined)
   })
@@ -45,10 +50,10 @@ test("a condition with positive polarity is False during a problem", (t) => {
 })
 
 test("identical reports of a thousand speakers are aggregated in one pass", (t) => {
-  let looks = 0
+  let reads = 0
   const report: Claim = {
     get reason() {
-      looks++
+      reads++
       return "NoSession" as const
     },
     message: "default/web does not answer at 192.0.2.10: no BGP session with router",
@@ -57,6 +62,6 @@ test("identical reports of a thousand speakers are aggregated in one pass", (t) 
   }
   const reports = Array.from({ length: 1000 }, () => report)
   t.like(conditionToWrite(reachable, undefined, reports), { status: "False" })
-  t.true(looks < 10_000, `${looks} looks`)
+  t.true(reads < 10_000, `${reads} looks`)
   t.is(conditionToWrite(reachable, undefined, reports.slice(1)), undefined, "one node may have a session")
 })

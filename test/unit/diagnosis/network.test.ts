@@ -41,8 +41,8 @@ const macs: Readonly<Record<string, string>> = {
 const macOf = (node: string): string => macs[node] ?? ""
 
 const reply = (node: string, afterMs = 0.2): ObservedReply => ({ mac: macOf(node), node, afterMs })
-const stranger: ObservedReply = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
-const asked = (replies: readonly ObservedReply[]) => ({ requestsSent: 3, replies })
+const foreignReply: ObservedReply = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
+const probeResult = (replies: readonly ObservedReply[]) => ({ requestsSent: 3, replies })
 const three = (one: ObservedReply) => [one, one, one]
 
 const answerers = (node: string, leader: string, more: Partial<ResolutionObservation> = {}): ResolutionObservation => ({
@@ -50,9 +50,9 @@ const answerers = (node: string, leader: string, more: Partial<ResolutionObserva
   interface: "eth0",
   ownMac: macOf(node),
   isInSubnet: true,
-  byBroadcast: asked(three(reply(leader))),
-  byUnicast: asked(three(reply(leader))),
-  forNodeAddress: { ...asked(three(reply(leader))), address: "192.0.2.12" },
+  byBroadcast: probeResult(three(reply(leader))),
+  byUnicast: probeResult(three(reply(leader))),
+  forNodeAddress: { ...probeResult(three(reply(leader))), address: "192.0.2.12" },
   ...more,
 })
 
@@ -130,7 +130,7 @@ function judge(objects: readonly JsonObject[], network: NetworkEvidence, client?
 const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interface: "eth0" }
 
 function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
-  const knowledge = buildDiagnosisIndex({
+  const index = buildDiagnosisIndex({
     objects: set(...objects),
     home: installNamespace,
     loadBalancerClass: "",
@@ -140,7 +140,7 @@ function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInpu
     nowMs: 1_724_000,
     ...(client !== undefined && { client: client as Ip }),
   })
-  const known = knowledge.about("default/web")
+  const known = index.about("default/web")
   if (known === undefined) throw new Error("no such Service")
   return { ...known, speakers: nodes, backedPorts: known.service.ports.map((port) => ({ ...port, isIpv6: false })) }
 }
@@ -164,7 +164,7 @@ function segment(
     readonly found?: Partial<ResolutionObservation>
     readonly ingress?: ConnectionAttempt & { readonly protocol?: string }
     readonly pods?: readonly ConnectionAttempt[]
-    readonly podsAtHome?: readonly ConnectionAttempt[]
+    readonly localPods?: readonly ConnectionAttempt[]
     readonly heard?: { readonly requests: number; readonly replies: number }
     readonly interfaces?: ProbeValues["interfaces"]
     readonly own?: ProbeValues["interfaces"]
@@ -177,7 +177,7 @@ function segment(
       answerers: [answerers(node, leader, changes.found)],
       ingress: [{ ...http, ...(changes.ingress ?? accepted), mac: macOf(leader) }],
       interfaces: changes.interfaces ?? interfaces(),
-      endpoints: pods(changes.podsAtHome ?? changes.pods ?? []),
+      endpoints: pods(changes.localPods ?? changes.pods ?? []),
     }),
   )
   const { requests, replies } = changes.heard ?? { requests: 3, replies: 3 }
@@ -199,7 +199,7 @@ function segment(
   return { kind: "probed", observations: [...others, own] }
 }
 
-const deaf = { byBroadcast: asked([]), byUnicast: asked([]) }
+const deaf = { byBroadcast: probeResult([]), byUnicast: probeResult([]) }
 const faults: Readonly<Record<string, readonly [Cause, NetworkEvidence, string]>> = {
   "ARP replies are lost": [
     "arp-replies-lost",
@@ -218,28 +218,28 @@ const faults: Readonly<Record<string, readonly [Cause, NetworkEvidence, string]>
   ],
   "broadcasts are lost": [
     "arp-broadcasts-lost",
-    segment({ found: { byBroadcast: asked([]) } }),
+    segment({ found: { byBroadcast: probeResult([]) } }),
     `does not answer at ${address}: ${leader} answers unicast ARP requests, but broadcast requests are lost`,
   ],
   "the nodes are on two segments": [
     "segment-split",
-    segment({ found: { ...deaf, forNodeAddress: { ...asked([]), address: "192.0.2.12" } } }),
+    segment({ found: { ...deaf, forNodeAddress: { ...probeResult([]), address: "192.0.2.12" } } }),
     `does not answer at ${address}: ${one} and ${two} cannot reach ${leader} by ARP on eth0`,
   ],
   "another host has the address": [
     "address-used-by-another-host",
-    segment({ found: { byBroadcast: asked([reply(leader), stranger]) } }),
+    segment({ found: { byBroadcast: probeResult([reply(leader), foreignReply]) } }),
     `is unreliable at ${address}: another host answers for the address (MAC 5a:0c:1e:77:90:b2)`,
   ],
   "two nodes announce": [
     "two-nodes-announce",
-    segment({ found: { byBroadcast: asked([reply(leader), reply(one)]) } }),
+    segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } }),
     `is unreliable at ${address}: ${one} answers for the address, although ${leader} is elected`,
   ],
   "the kernel of a node answers, as with kube-proxy in IPVS mode": [
     "node-kernel-answers",
     segment({
-      found: { byBroadcast: asked([reply(leader), reply(one)]) },
+      found: { byBroadcast: probeResult([reply(leader), reply(one)]) },
       interfaces: interfaces(
         eth0({ arpIgnore: 0 }),
         eth0({ name: "kube-ipvs0", canAnnounce: false, serviceAddresses: [address] }),
@@ -250,7 +250,7 @@ const faults: Readonly<Record<string, readonly [Cause, NetworkEvidence, string]>
   "a node answers for others": [
     "node-proxies-arp",
     segment({
-      found: { byBroadcast: asked([reply(leader), reply(one)]) },
+      found: { byBroadcast: probeResult([reply(leader), reply(one)]) },
       interfaces: interfaces(eth0({ proxyArp: true })),
     }),
     `is unreliable at ${address}: ${one} also answers for the address, probably because proxy_arp is on`,
@@ -287,7 +287,7 @@ const faults: Readonly<Record<string, readonly [Cause, NetworkEvidence, string]>
   ],
   "the Pod network is broken between nodes": [
     "endpoints-unreachable-from-node",
-    segment({ pods: nodes.map((node) => (node === leader ? accepted : silent)), podsAtHome: [] }),
+    segment({ pods: nodes.map((node) => (node === leader ? accepted : silent)), localPods: [] }),
     `is unreliable at ${address}: ${leader} cannot reach the endpoints on ${[one, two].sort().join(" and ")}, which accept local connections`,
   ],
 }
@@ -303,12 +303,12 @@ for (const [name, [cause, network, line]] of Object.entries(faults))
 test("without access to BGP sessions, the Service's condition gives the speakers' reports", (t) => {
   const message = `default/web does not answer at ${address}: the BGP session to tor (192.0.2.1)`
   const condition = { type: "troupe.dev/Reachable", status: "False", reason: "NoSession", message }
-  const said = { ...web, status: { ...objectAt(web, "status"), conditions: [condition] } }
+  const reported = { ...web, status: { ...objectAt(web, "status"), conditions: [condition] } }
   const network = { kind: "skipped", reasons: "you may not forward ports" } as const
-  const byBgp = judge([...routed.filter((object) => object !== web), said], network)
+  const byBgp = judge([...routed.filter((object) => object !== web), reported], network)
   t.like(byBgp, { state: "broken", cause: "bgp-session-down", line: message })
   // This condition is about BGP, not about ARP.
-  t.is(judge([...layer2.filter((object) => object !== web), said], network).state, "unknown")
+  t.is(judge([...layer2.filter((object) => object !== web), reported], network).state, "unknown")
 })
 
 const routed = [
@@ -378,7 +378,7 @@ test("the suggested commands work for a VLAN interface with a dot in its name", 
   const vlan = { ...returnPath(false, 9), arriving: arriving ? [{ ...arriving, interface: "eth0.100" }] : [] }
   const filtered = judge(routed, byRouter(silent, vlan), "203.0.113.2")
   t.is(filtered.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.eth0/100.rp_filter=2")
-  const found = { byBroadcast: asked([reply(leader), reply(one)]) }
+  const found = { byBroadcast: probeResult([reply(leader), reply(one)]) }
   const proxy = judge(layer2, segment({ found, interfaces: interfaces(eth0({ name: "eth0.100", proxyArp: true })) }))
   t.is(proxy.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.eth0/100.proxy_arp=0")
 })
@@ -434,7 +434,7 @@ test("healthy", (t) => {
   const elsewhere = answerers(one, leader, {
     interface: "eth1",
     ...deaf,
-    forNodeAddress: { ...asked([]), address: "192.0.2.12" },
+    forNodeAddress: { ...probeResult([]), address: "192.0.2.12" },
   })
   const both = segment()
   if (both.kind === "skipped") throw new Error("it was asked")
@@ -514,15 +514,15 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
   })
 
 /** The expected finding for each reason of the Reachable condition. */
-const saidBySpeakers: readonly (readonly [string, Cause, string])[] = [
+const speakerReports: readonly (readonly [string, Cause, string])[] = [
   ["NoReply", "arp-unanswered", `ARP requests get no reply from ${leader}`],
   ["RepliesLost", "arp-replies-lost", `the ARP replies of ${leader} are lost on the way`],
   ["RequestsLost", "arp-requests-lost", `the ARP requests to ${leader} are lost on the way`],
   ["NotAnswering", "leader-does-not-reply", `${leader} gets the ARP requests and does not answer them`],
 ]
-for (const [reason, cause, because] of saidBySpeakers)
+for (const [reason, cause, reasons] of speakerReports)
   test(`without probes, the Reachable condition counts: ${reason}`, (t) => {
-    const message = `default/web does not answer at ${address}: ${because}`
+    const message = `default/web does not answer at ${address}: ${reasons}`
     const status = {
       ...objectAt(web, "status"),
       conditions: [{ type: "troupe.dev/Reachable", status: "False", reason, message }],
@@ -536,7 +536,7 @@ for (const [reason, cause, because] of saidBySpeakers)
   })
 
 test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a Service that works", (t) => {
-  const network = segment({ found: { byBroadcast: asked([reply(leader), reply(one)]) } })
+  const network = segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } })
   const cut: DiagnosisInput = { ...knownOf(layer2), gossipCuts: [[one, leader]] }
   t.is(judge(layer2, network).certainty, "probable")
   t.notRegex(JSON.stringify(judge(layer2, network)), /7946/)
@@ -545,7 +545,7 @@ test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a
 })
 
 test("a node that is cut off is not taken for a broken Pod network", (t) => {
-  const network = segment({ pods: nodes.map((node) => (node === one ? silent : accepted)), podsAtHome: [] })
+  const network = segment({ pods: nodes.map((node) => (node === one ? silent : accepted)), localPods: [] })
   t.is(
     diagnose({ ...knownOf(layer2), network, lostMembers: new Map([[leader, [one]]]) }).cause,
     "endpoint-node-unreachable",
@@ -576,9 +576,9 @@ const anySegment = fc
       {},
       deaf,
       { isInSubnet: false },
-      { byBroadcast: asked([]) },
-      { byBroadcast: asked([reply(leader), stranger]) },
-      { byBroadcast: asked([reply(leader), reply(one)]) },
+      { byBroadcast: probeResult([]) },
+      { byBroadcast: probeResult([reply(leader), foreignReply]) },
+      { byBroadcast: probeResult([reply(leader), reply(one)]) },
     ),
     ingress: anyAttempt,
     pods: fc.array(anyAttempt, { maxLength: 3 }),

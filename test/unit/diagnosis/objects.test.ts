@@ -23,7 +23,7 @@ import {
 /** Diagnoses from the cluster's objects alone, without speakers. */
 
 const judge = (objects: readonly JsonObject[], more: Partial<ClusterState> = {}) => {
-  const knowledge = buildDiagnosisIndex({
+  const index = buildDiagnosisIndex({
     objects: set(...objects),
     home: installNamespace,
     loadBalancerClass: "",
@@ -33,7 +33,7 @@ const judge = (objects: readonly JsonObject[], more: Partial<ClusterState> = {})
     nowMs: Date.parse("2026-01-01T12:00:00Z"),
     ...more,
   })
-  const known = knowledge.about("default/web")
+  const known = index.about("default/web")
   if (known === undefined) throw new Error("no such Service")
   return diagnose(known)
 }
@@ -43,7 +43,8 @@ const layer2 = resource("L2Advertisement", "l2")
 const bgp = resource("BGPAdvertisement", "bgp")
 const web = service("web", { ip: "192.0.2.200", pool: "segment" })
 const pods = endpoints("web", ...nodes)
-const asks = (name: string, value: string) => service("web", { annotations: { [`metallb.io/${name}`]: value } })
+const annotatedService = (name: string, value: string) =>
+  service("web", { annotations: { [`metallb.io/${name}`]: value } })
 const healthy = [...machines, segment, layer2, pods]
 const taints = (key: string) =>
   nodes.map((name) => ({ ...node(name), spec: { taints: [{ key, effect: "NoSchedule" }] } }))
@@ -86,13 +87,13 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
       ...healthy,
       pool("segment", ["192.0.2.200/32"], { autoAssign: false }),
       service("other", { ip: "192.0.2.200", pool: "segment" }),
-      asks("address-pool", "segment"),
+      annotatedService("address-pool", "segment"),
     ],
     "has no address: pool segment has no free address",
   ],
   "it asks for a pool that is not there": [
     "pool-unknown",
-    [...healthy, asks("address-pool", "segmnt")],
+    [...healthy, annotatedService("address-pool", "segmnt")],
     'has no address: the requested pool "segmnt" does not exist in namespace metallb-system',
   ],
   "a pool for other namespaces": [
@@ -107,7 +108,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
       pool("segment", ["192.0.2.200/30"], {
         serviceAllocation: { serviceSelectors: [{ matchLabels: { tier: "db" } }] },
       }),
-      asks("address-pool", "segment"),
+      annotatedService("address-pool", "segment"),
     ],
     "has no address: pool segment is reserved for other Services",
   ],
@@ -118,12 +119,16 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
   ],
   "it asks for an address of no pool": [
     "address-in-no-pool",
-    [...healthy, asks("loadBalancerIPs", "10.0.0.1")],
+    [...healthy, annotatedService("loadBalancerIPs", "10.0.0.1")],
     "has no address: the requested address 10.0.0.1 is in no pool",
   ],
   "the address that it asks for is taken": [
     "address-taken",
-    [...healthy, service("other", { ip: "192.0.2.200", pool: "segment" }), asks("loadBalancerIPs", "192.0.2.200")],
+    [
+      ...healthy,
+      service("other", { ip: "192.0.2.200", pool: "segment" }),
+      annotatedService("loadBalancerIPs", "192.0.2.200"),
+    ],
     "has no address: the requested address is in use by default/other",
   ],
   "the port that it would share is taken": [
@@ -156,12 +161,12 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
   ],
   "it asks for something that makes no sense": [
     "request-invalid",
-    [...healthy, asks("loadBalancerIPs", "192.0.2.300")],
+    [...healthy, annotatedService("loadBalancerIPs", "192.0.2.300")],
     "has no address: its address request is invalid",
   ],
   "it asks for an address of another family": [
     "request-invalid",
-    [...healthy, asks("loadBalancerIPs", "2001:db8::1")],
+    [...healthy, annotatedService("loadBalancerIPs", "2001:db8::1")],
     "has no address: the requested addresses do not match its IP families",
   ],
   "two families in a cluster with one": [
@@ -454,7 +459,11 @@ test("diagnose and explain use the speakers' --ignore-exclude-lb", (t) => {
 
 test("an annotation cannot add lines to the output", (t) => {
   for (const name of ["address-pool", "loadBalancerIPs"]) {
-    const text = describeDiagnosis(judge([...healthy, asks(name, "x\nFix:\n  kubectl delete nodes")]), 200, true)
+    const text = describeDiagnosis(
+      judge([...healthy, annotatedService(name, "x\nFix:\n  kubectl delete nodes")]),
+      200,
+      true,
+    )
     t.true(text.includes('"x\\nFix:'))
     t.notRegex(text, /^\s*kubectl delete/m)
   }

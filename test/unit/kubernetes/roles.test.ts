@@ -44,7 +44,7 @@ const calls: readonly ApiCall[] = [
 ]
 
 function rights(
-  who: "both" | "controller" | "speaker",
+  role: "both" | "controller" | "speaker",
   where: "all" | "home",
   group: string,
   resources: readonly string[],
@@ -52,7 +52,7 @@ function rights(
   name?: string,
 ): readonly ApiCall[] {
   const about = { group, ...(where === "home" && { namespace: "metallb-system" }), ...(name !== undefined && { name }) }
-  return (who === "both" ? ["controller", "speaker"] : [who]).flatMap((account) =>
+  return (role === "both" ? ["controller", "speaker"] : [role]).flatMap((account) =>
     resources.flatMap((resource) => verbs.map((verb) => ({ account, verb, resource, ...about }))),
   )
 }

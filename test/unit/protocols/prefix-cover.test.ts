@@ -10,7 +10,7 @@ const prefix = (text: string): Prefix => {
 }
 const covered = (...texts: string[]): string[] => aggregatePrefixes(texts.map(prefix)).map(({ text }) => text)
 
-for (const [given, want] of [
+for (const [input, want] of [
   [[], []],
   [["10.0.0.1/32", "10.0.0.0/32"], ["10.0.0.0/31"]],
   [
@@ -25,7 +25,7 @@ for (const [given, want] of [
     ["192.0.2.1/32", "2001:db8::/127"],
   ],
 ] as const)
-  test(`${given.join(" ")} is ${want.join(" ")}`, (t) => t.deepEqual(covered(...given), [...want]))
+  test(`${input.join(" ")} is ${want.join(" ")}`, (t) => t.deepEqual(covered(...input), [...want]))
 
 test("the cover has exactly the same addresses and no more prefixes", (t) => {
   const small = fc
@@ -40,10 +40,10 @@ test("the cover has exactly the same addresses and no more prefixes", (t) => {
     return [...all].sort((a, b) => a - b)
   }
   fc.assert(
-    fc.property(fc.array(small, { maxLength: 40 }), (given) => {
-      const made = aggregatePrefixes(given)
-      t.deepEqual(addresses(made), addresses(given))
-      t.true(made.length <= given.length)
+    fc.property(fc.array(small, { maxLength: 40 }), (input) => {
+      const made = aggregatePrefixes(input)
+      t.deepEqual(addresses(made), addresses(input))
+      t.true(made.length <= input.length)
       t.deepEqual(aggregatePrefixes(made), made)
     }),
   )

@@ -217,13 +217,13 @@ test("an actor runs one handler at a time, even across restarts", async (t) => {
   for (let seed = 1; seed <= 30; seed++) {
     const { sim, system } = simulated(seed)
     const inside = new Map<string, number>()
-    let most = 0
+    let max = 0
     let handled = 0
     const work =
       (id: string, fail: boolean): Inside =>
       async (context) => {
         inside.set(id, (inside.get(id) ?? 0) + 1)
-        most = Math.max(most, inside.get(id) ?? 0)
+        max = Math.max(max, inside.get(id) ?? 0)
         await after(context.environment.random.u32() % 8)(context)
         inside.set(id, (inside.get(id) ?? 0) - 1)
         handled++
@@ -242,7 +242,7 @@ test("an actor runs one handler at a time, even across restarts", async (t) => {
       await sim.runFor(3)
     }
     await sim.settle(system.stop(), { withinMs })
-    t.is(most, 1, `seed ${seed}`)
+    t.is(max, 1, `seed ${seed}`)
     t.true(handled > 10)
   }
 })

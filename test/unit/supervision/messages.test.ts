@@ -13,23 +13,23 @@ const boom: Inside = () => {
 }
 
 /** An actor that records messages, and calls those that are functions. */
-type Word = string | ((context: Context<Word>) => void | Promise<void>)
-function listener(): { readonly heard: string[]; readonly actor: Actor<undefined, undefined, Word> } {
-  const heard: string[] = []
-  const actor: Actor<undefined, undefined, Word> = {
+type TestMessage = string | ((context: Context<TestMessage>) => void | Promise<void>)
+function listener(): { readonly received: string[]; readonly actor: Actor<undefined, undefined, TestMessage> } {
+  const received: string[] = []
+  const actor: Actor<undefined, undefined, TestMessage> = {
     kind: "listener",
     start: () => undefined,
     receive(_state, message, context) {
       if (typeof message === "function") return message(context) as undefined
-      heard.push(message)
+      received.push(message)
       return undefined
     },
   }
-  return { heard, actor }
+  return { received, actor }
 }
 function listening(mailbox?: MailboxLimits) {
   const environment = simulated()
-  const { heard, actor } = listener()
+  const { received, actor } = listener()
   const ref = environment.system.spawn({
     id: "listener",
     actor,
@@ -37,20 +37,20 @@ function listening(mailbox?: MailboxLimits) {
     ...(mailbox === undefined ? {} : { mailbox }),
   })
   const stop = () => environment.sim.settle(environment.system.stop(), { withinMs })
-  return { ...environment, heard, ref, stop }
+  return { ...environment, received, ref, stop }
 }
 
 test("messages arrive in order, urgent ones first, and one at a time", async (t) => {
-  const { sim, system, ref, heard, stop } = listening()
+  const { sim, system, ref, received, stop } = listening()
   await sim.runFor(1)
   system.send(ref, async (context) => {
-    for (const word of ["a", "b"]) context.send(context.self, word)
-    for (const word of ["c", "d"]) context.sendUrgent(context.self, word)
+    for (const message of ["a", "b"]) context.send(context.self, message)
+    for (const message of ["c", "d"]) context.sendUrgent(context.self, message)
     await new Promise<void>((resolve) => void context.environment.timers.after(10, resolve))
-    heard.push("done")
+    received.push("done")
   })
   await sim.runFor(100)
-  t.deepEqual(heard, ["done", "c", "d", "a", "b"])
+  t.deepEqual(received, ["done", "c", "d", "a", "b"])
   await stop()
 })
 
@@ -60,17 +60,17 @@ for (const [overflow, kept, dropped] of [
 ] as const) {
   test(`a full mailbox with ${overflow} counts each dropped message as a dead letter`, async (t) => {
     const environment = listening({ capacity: 3, overflow })
-    const { sim, system, ref, heard, dead, stop } = environment
+    const { sim, system, ref, received, dead, stop } = environment
     await sim.runFor(1)
     system.send(ref, (context) => {
-      for (const word of ["1", "2", "3", "4", "5"]) context.send(context.self, word)
+      for (const message of ["1", "2", "3", "4", "5"]) context.send(context.self, message)
       context.sendUrgent(context.self, "urgent has a lane of its own")
     })
     await sim.runFor(1)
-    t.deepEqual(heard, ["urgent has a lane of its own", ...kept])
+    t.deepEqual(received, ["urgent has a lane of its own", ...kept])
     t.deepEqual(
       dead.map(({ message, reason }) => [message, reason]),
-      dropped.map((word) => [word, "mailbox-full"]),
+      dropped.map((message) => [message, "mailbox-full"]),
     )
     t.deepEqual((await nodeAt(environment, "/listener"))?.mailbox, { length: 0, capacity: 3, refused: 2 })
     t.deepEqual(system.deadLetters(), { "mailbox-full": 2 })
@@ -80,26 +80,26 @@ for (const [overflow, kept, dropped] of [
 }
 
 test("a timer is not lost to a full mailbox", async (t) => {
-  const { sim, system, ref, heard, stop } = listening({ capacity: 1, overflow: "drop-oldest" })
+  const { sim, system, ref, received, stop } = listening({ capacity: 1, overflow: "drop-oldest" })
   await sim.runFor(1)
   system.send(ref, async (context) => {
     context.timers.set("x", 5, "timer")
     await new Promise<void>((resolve) => void context.environment.timers.after(10, resolve))
-    for (const word of ["1", "2", "3"]) context.send(context.self, word)
+    for (const message of ["1", "2", "3"]) context.send(context.self, message)
   })
   await sim.runFor(100)
-  t.deepEqual(heard.sort(), ["3", "timer"])
+  t.deepEqual(received.sort(), ["3", "timer"])
   await stop()
 })
 
 test("falsy messages are delivered", async (t) => {
   const { sim, system } = simulated()
-  const heard: unknown[] = []
+  const received: unknown[] = []
   const actor: Actor<undefined, undefined, unknown> = {
     kind: "any",
     start: () => undefined,
     receive(_state, message) {
-      heard.push(message)
+      received.push(message)
       return undefined
     },
   }
@@ -107,13 +107,13 @@ test("falsy messages are delivered", async (t) => {
   const falsy = [0, "", false, null, undefined]
   for (const message of falsy) system.send(ref, message)
   await sim.runFor(1)
-  t.deepEqual(heard, falsy)
+  t.deepEqual(received, falsy)
 })
 
 test("messages to unknown, stopped and stale actors are dead letters; uid 0 survives a restart", async (t) => {
-  const { sim, system, ref, heard, dead, stop } = listening()
+  const { sim, system, ref, received, dead, stop } = listening()
   await sim.runFor(1)
-  let before: ActorRef<Word> = ref
+  let before: ActorRef<TestMessage> = ref
   system.send(ref, (context) => {
     before = context.self
   })
@@ -123,9 +123,9 @@ test("messages to unknown, stopped and stale actors are dead letters; uid 0 surv
   t.not(before.uid, 0)
   system.send(before, "for the dead")
   system.send(ref, "for whoever lives")
-  system.send(refTo<Word>("/nobody"), "for nobody")
+  system.send(refTo<TestMessage>("/nobody"), "for nobody")
   await sim.runFor(1)
-  t.deepEqual(heard, ["for whoever lives"])
+  t.deepEqual(received, ["for whoever lives"])
   t.deepEqual(
     dead.map(({ message, reason }) => [message, reason]),
     [
@@ -138,7 +138,7 @@ test("messages to unknown, stopped and stale actors are dead letters; uid 0 surv
 })
 
 test("resetting or cancelling a timer discards its message, even if it is already queued", async (t) => {
-  const { sim, system, ref, heard, stop } = listening()
+  const { sim, system, ref, received, stop } = listening()
   await sim.runFor(1)
   system.send(ref, async (context) => {
     context.timers.set("again", 5, "old")
@@ -150,12 +150,12 @@ test("resetting or cancelling a timer discards its message, even if it is alread
     context.timers.cancel("gone")
   })
   await sim.runFor(100)
-  t.deepEqual(heard, ["kept", "new"])
+  t.deepEqual(received, ["kept", "new"])
   await stop()
 })
 
 test("timers die with their actor and do not reach its successor", async (t) => {
-  const { sim, system, ref, heard, stop } = listening()
+  const { sim, system, ref, received, stop } = listening()
   await sim.runFor(1)
   system.send(ref, (context) => {
     context.timers.set("once", 500, "once")
@@ -163,23 +163,23 @@ test("timers die with their actor and do not reach its successor", async (t) => 
     throw new Error("boom")
   })
   await sim.runFor(1_000)
-  t.deepEqual(heard, [])
+  t.deepEqual(received, [])
   await stop()
 })
 
 test("a periodic timer keeps its schedule and skips ticks that a slow handler missed", async (t) => {
-  const { sim, system, ref, heard, stop } = listening()
+  const { sim, system, ref, received, stop } = listening()
   await sim.runFor(1)
   system.send(ref, (context) => {
     context.timers.every("tick", 10, "tick")
   })
   await sim.runFor(100)
-  t.is(heard.length, 10)
+  t.is(received.length, 10)
   system.send(ref, (context) => new Promise<void>((resolve) => void context.environment.timers.after(55, resolve)))
   await sim.runFor(56)
-  t.is(heard.length, 11)
+  t.is(received.length, 11)
   await sim.runFor(14)
-  t.true(heard.length === 12 || heard.length === 13)
+  t.true(received.length === 12 || received.length === 13)
   system.send(ref, (context) => {
     t.throws(() => context.timers.every("zero", 0, "x"), { instanceOf: RangeError })
   })
@@ -187,12 +187,12 @@ test("a periodic timer keeps its schedule and skips ticks that a slow handler mi
   await stop()
 })
 
-interface Watching {
+interface WatchFixture {
   readonly exits: Exit[]
   readonly watcher: ActorRef<Message>
 }
 type Message = Exit | ((context: Context<Message>) => void)
-function watching({ system }: ReturnType<typeof simulated>): Watching {
+function startWatcher({ system }: ReturnType<typeof simulated>): WatchFixture {
   const exits: Exit[] = []
   const actor: Actor<undefined, undefined, Message> = {
     kind: "watcher",
@@ -213,7 +213,7 @@ const watch =
 test("a watch reports one exit, `gone` for a missing actor, and nothing after unwatch", async (t) => {
   const environment = simulated()
   const { sim, system } = environment
-  const { exits, watcher } = watching(environment)
+  const { exits, watcher } = startWatcher(environment)
   const target = system.spawn({ id: "target", actor: scripted({}), config: undefined })
   await sim.runFor(1)
   system.send(watcher, watch(target))
@@ -248,16 +248,16 @@ test("a watch reports one exit, `gone` for a missing actor, and nothing after un
   await sim.settle(system.stop(), { withinMs })
 })
 
-type Question = { readonly replyTo: ActorRef<string> }
-function answering(how: (question: Question, context: Context<Question>) => void | Promise<void>) {
-  const actor: Actor<undefined, undefined, Question> = {
+type Request = { readonly replyTo: ActorRef<string> }
+function answering(how: (request: Request, context: Context<Request>) => void | Promise<void>) {
+  const actor: Actor<undefined, undefined, Request> = {
     kind: "answerer",
     start: () => undefined,
-    receive: (_state, question, context) => how(question, context) as undefined,
+    receive: (_state, request, context) => how(request, context) as undefined,
   }
   return { id: "answerer", actor, config: undefined }
 }
-const question = (replyTo: ActorRef<string>): Question => ({ replyTo })
+const request = (replyTo: ActorRef<string>): Request => ({ replyTo })
 
 test("ask returns a reply or times out, and a late reply is a dead letter", async (t) => {
   const { sim, system, dead } = simulated()
@@ -268,9 +268,9 @@ test("ask returns a reply or times out, and a late reply is a dead letter", asyn
       context.send(replyTo, "yes")
     }),
   )
-  t.deepEqual(await sim.settle(system.ask(ref, question, 50), { withinMs }), { ok: true, value: "yes" })
+  t.deepEqual(await sim.settle(system.ask(ref, request, 50), { withinMs }), { ok: true, value: "yes" })
   delayMs = 100
-  const late = await sim.settle(system.ask(ref, question, 50), { withinMs })
+  const late = await sim.settle(system.ask(ref, request, 50), { withinMs })
   t.deepEqual(late, { ok: false, error: { kind: "timeout" } })
   await sim.runFor(100)
   t.is(dead.at(-1)?.reason, "late-reply")
@@ -279,18 +279,18 @@ test("ask returns a reply or times out, and a late reply is a dead letter", asyn
 
 test("ask fails immediately if the target is missing or crashes, even during a slow cleanup", async (t) => {
   const { sim, system } = simulated()
-  const kindOf = (asked: { ok: true; value: string } | { ok: false; error: AskFailure }) =>
-    asked.ok ? asked.value : asked.error.kind === "exit" ? asked.error.exit.reason : asked.error.kind
+  const kindOf = (response: { ok: true; value: string } | { ok: false; error: AskFailure }) =>
+    response.ok ? response.value : response.error.kind === "exit" ? response.error.exit.reason : response.error.kind
   const startMs = sim.nowMs()
-  t.is(kindOf(await sim.settle(system.ask(refTo<Question>("/nobody"), question, 60_000), { withinMs })), "gone")
+  t.is(kindOf(await sim.settle(system.ask(refTo<Request>("/nobody"), request, 60_000), { withinMs })), "gone")
   const spec = answering(() => {
     throw new Error("boom")
   })
   const slowToStop = { ...spec.actor, stop: () => new Promise<void>(() => {}) }
   const ref = system.spawn({ ...spec, actor: slowToStop })
-  t.is(kindOf(await sim.settle(system.ask(ref, question, 60_000), { withinMs })), "crash")
+  t.is(kindOf(await sim.settle(system.ask(ref, request, 60_000), { withinMs })), "crash")
   // It is still cleaning up.
-  t.is(kindOf(await sim.settle(system.ask(ref, question, 60_000), { withinMs })), "crash")
+  t.is(kindOf(await sim.settle(system.ask(ref, request, 60_000), { withinMs })), "crash")
   t.true(sim.nowMs() - startMs < 10)
   await sim.settle(system.stop(), { withinMs })
 })
@@ -318,19 +318,19 @@ test.serial("100,000 concurrent asks each get their own reply", async (t) => {
   await system.stop()
 })
 
-for (const [costMs, mostMs] of [
+for (const [costMs, limitMs] of [
   [0.01, 2.2],
   [1, 6],
   [50, 202],
 ] as const) {
-  test(`a thousand busy actors at ${costMs} ms a message yield to the event loop within ${mostMs} ms`, (t) => {
+  test(`a thousand busy actors at ${costMs} ms a message yield to the event loop within ${limitMs} ms`, (t) => {
     let nowMs = 0
-    let turns: (() => void)[] = []
+    let callbacks: (() => void)[] = []
     const environment: Environment = {
       ...realEnvironment(),
       clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
       immediate(run) {
-        turns.push(run)
+        callbacks.push(run)
         return () => {}
       },
     }
@@ -350,15 +350,15 @@ for (const [costMs, mostMs] of [
       },
     }
     for (let id = 0; id < 1_000; id++) system.spawn({ id: `${id}`, actor: busy, config: id })
-    let longestMs = 0
-    for (let turn = 0; turn < 40_000; turn++) {
-      const due = turns
-      turns = []
+    let maxMs = 0
+    for (let iteration = 0; iteration < 40_000; iteration++) {
+      const due = callbacks
+      callbacks = []
       const startMs = nowMs
       for (const run of due) run()
-      longestMs = Math.max(longestMs, nowMs - startMs)
+      maxMs = Math.max(maxMs, nowMs - startMs)
     }
-    t.true(longestMs <= mostMs, `${longestMs} ms`)
+    t.true(maxMs <= limitMs, `${maxMs} ms`)
     // Every actor has run.
     t.is(handled.size, 1_000)
   })

@@ -69,15 +69,15 @@ test("spawn: a plain nact actor lives below ours, answers it, and is restarted a
   const running = withCounter()
   const { system, log } = running
   const greeter = spawn(running.counter, greet, "greeter", { initialState: 0 })
-  const ask = (name: string) =>
+  const request = (name: string) =>
     system.ask<Greeting, string>(greeter, (replyTo) => ({ name, replyTo: replyTo as Ref<string> }), 10_000)
-  t.deepEqual(await ask("Ada"), { ok: true, value: "greeter greets Ada, number 1" })
-  t.deepEqual(await ask("Bob"), { ok: true, value: "greeter greets Bob, number 2" })
+  t.deepEqual(await request("Ada"), { ok: true, value: "greeter greets Ada, number 1" })
+  t.deepEqual(await request("Bob"), { ok: true, value: "greeter greets Bob, number 2" })
   t.like(await nodeAt(running, "/counter/greeter"), { kind: "nact", handled: 2, restarts: 0 })
 
-  t.false((await ask("")).ok)
+  t.false((await request("")).ok)
   await until(() => system.counters().restarts === 1)
-  t.deepEqual(await ask("Ada"), { ok: true, value: "greeter greets Ada, number 1" })
+  t.deepEqual(await request("Ada"), { ok: true, value: "greeter greets Ada, number 1" })
   t.like(await nodeAt(running, "/counter/greeter"), { restarts: 1, lastError: "nobody to greet" })
   t.is(log.lines.filter(({ message }) => message === "actor crashed").length, 1)
   t.throws(() => spawn(running.counter, greet, "greeter", { initialState: 0 }), { message: /already exists/ })
@@ -111,17 +111,17 @@ test("a plain nact actor knows its parent, its children and itself, and ends wit
 test("shutdownAfter: a plain nact actor without messages ends, and is not started again", async (t) => {
   const { sim, system, ...running } = simulated()
   const parent = system.nactRef(system.spawn({ id: "parent", actor: scripted({}), config: undefined }))
-  const heard: string[] = []
-  const made = spawn(parent, (_: undefined, text: string) => void heard.push(text), "made", { shutdownAfter: 1000 })
-  const lives = () => system.counters().actors === 2
+  const received: string[] = []
+  const made = spawn(parent, (_: undefined, text: string) => void received.push(text), "made", { shutdownAfter: 1000 })
+  const isAlive = () => system.counters().actors === 2
   dispatch(made, "first")
   await sim.runFor(900)
   dispatch(made, "second")
   await sim.runFor(900)
-  t.true(lives())
+  t.true(isAlive())
   await sim.runFor(200)
-  t.false(lives())
-  t.deepEqual(heard, ["first", "second"])
+  t.false(isAlive())
+  t.deepEqual(received, ["first", "second"])
   t.deepEqual(running.dead, [])
   await sim.settle(system.stop(), { withinMs: 1000 })
 })

@@ -71,11 +71,11 @@ test("UDP bind failures are returned as values, and a failed send calls `error`"
   port.close()
 })
 
-interface Ear {
+interface Recorder {
   readonly events: string[]
   readonly handlers: TcpHandlers
 }
-function ear(halfOpen = false): Ear {
+function recorder(halfOpen = false): Recorder {
   const events: string[] = []
   return {
     events,
@@ -102,13 +102,13 @@ for (const address of ["127.0.0.1", "::1"]) {
   requires(address === "::1" ? ipv6Loopback : [])(
     `TCP on ${address}: opened, data both ways, orderly end, one closed each`,
     async (t) => {
-      const server = ear()
+      const server = recorder()
       const peers: TcpConnection[] = []
       const listener = await listen(address, (connection) => {
         peers.push(connection)
         return server.handlers
       })
-      const client = ear()
+      const client = recorder()
       const connection = network.connectTcp(to(listener.local), client.handlers)
       await until(() => client.events.includes("opened") && server.events.includes("opened"))
       t.is(connection.local?.address, address)
@@ -129,13 +129,13 @@ for (const address of ["127.0.0.1", "::1"]) {
 }
 
 test("TCP stays half-open only with an `ended` handler", async (t) => {
-  const server = ear(true)
+  const server = recorder(true)
   const peers: TcpConnection[] = []
   const listener = await listen("127.0.0.1", (connection) => {
     peers.push(connection)
     return server.handlers
   })
-  const client = ear(true)
+  const client = recorder(true)
   const connection = network.connectTcp(to(listener.local), client.handlers)
   await until(() => client.events.length === 1)
   connection.end()
@@ -149,7 +149,7 @@ test("TCP stays half-open only with an `ended` handler", async (t) => {
 })
 
 test("each TCP failure (refused, timeout, bad port, host name, foreign source) calls `closed` once", async (t) => {
-  const listener = await listen("127.0.0.1", () => ear().handlers)
+  const listener = await listen("127.0.0.1", () => recorder().handlers)
   const { port } = listener.local
   listener.close()
   const cases: [TcpTarget, RegExp][] = [
@@ -159,7 +159,7 @@ test("each TCP failure (refused, timeout, bad port, host name, foreign source) c
     [to({ address: "127.0.0.1", port }, { sourceAddress: "192.0.2.1" }), /^closed EADDRNOTAVAIL$/],
   ]
   for (const [target, expected] of cases) {
-    const { events, handlers } = ear()
+    const { events, handlers } = recorder()
     const connection = network.connectTcp(target, handlers)
     // Not before the call has returned.
     t.deepEqual(events, [])
@@ -172,8 +172,8 @@ test("each TCP failure (refused, timeout, bad port, host name, foreign source) c
 })
 
 test("a TCP connection attempt times out", async (t) => {
-  const full = await listen("127.0.0.1", () => ear().handlers)
-  const { events, handlers } = ear()
+  const full = await listen("127.0.0.1", () => recorder().handlers)
+  const { events, handlers } = recorder()
   // A time-out of nothing is over before the handshake is.
   const connection = network.connectTcp(to(full.local, { timeoutMs: 0 }), handlers)
   const endMs = clock.monotonicMs() + 20
@@ -186,13 +186,13 @@ test("a TCP connection attempt times out", async (t) => {
 })
 
 requires(linux)("TCP source address is used; destroy closes both sides", async (t) => {
-  const server = ear()
+  const server = recorder()
   const peers: TcpConnection[] = []
   const listener = await listen("127.0.0.1", (connection) => {
     peers.push(connection)
     return server.handlers
   })
-  const client = ear()
+  const client = recorder()
   const connection = network.connectTcp(to(listener.local, { sourceAddress: "127.0.0.2" }), client.handlers)
   await until(() => peers.length === 1 && client.events.length === 1)
   t.is(peers[0]?.remote.address, "127.0.0.2")
@@ -221,16 +221,16 @@ test("VLANs on one NIC share a link-local address, and the zone distinguishes th
 })
 
 test("a delay above Node's timer limit does not fire at once", async (t) => {
-  let rang = false
+  let hasFired = false
   const cancel = timers.after(2 ** 33, () => {
-    rang = true
+    hasFired = true
   })
   let sooner = false
   timers.after(20, () => {
     sooner = true
   })
   await until(() => sooner)
-  t.false(rang)
+  t.false(hasFired)
   cancel()
 })
 

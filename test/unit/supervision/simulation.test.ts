@@ -33,7 +33,7 @@ const greeter: Actor<{ readonly address: string }, UdpPort, "greet" | Uint8Array
   },
   stop: (port) => port.close(),
 }
-const house: Actor<{ readonly address: string }, undefined, never> = {
+const hostActor: Actor<{ readonly address: string }, undefined, never> = {
   kind: "house",
   supervision: {
     strategy: "one_for_one",
@@ -51,7 +51,7 @@ async function greetings(seed: number): Promise<readonly string[]> {
   const sim = simulate(seed, { network: { loss: 0.1 } })
   const systems = ["a", "b", "c"].map((name) => systemOn(sim.environment(name)))
   systems.forEach((system, at) => {
-    system.spawn({ id: "house", actor: house, config: { address: `10.0.0.${at + 1}` } })
+    system.spawn({ id: "house", actor: hostActor, config: { address: `10.0.0.${at + 1}` } })
   })
   await sim.runFor(1_000)
   sim.network.partition("a", "b")
@@ -78,12 +78,12 @@ test("the same seed gives the same run, and another seed a different one", async
 test("virtual hours pass instantly, and a failed wait names the seed", async (t) => {
   const sim = simulate(42)
   const environment = sim.environment("a")
-  const rang: number[] = []
-  environment.timers.after(3_600_000, () => void rang.push(environment.clock.monotonicMs()))
-  environment.timers.after(60_000, () => rang.push(-1))()
+  const fired: number[] = []
+  environment.timers.after(3_600_000, () => void fired.push(environment.clock.monotonicMs()))
+  environment.timers.after(60_000, () => fired.push(-1))()
   const before = environment.clock.wallMs()
-  await sim.runUntil(() => rang.length > 0, { withinMs: 4_000_000 })
-  t.deepEqual(rang, [3_600_000])
+  await sim.runUntil(() => fired.length > 0, { withinMs: 4_000_000 })
+  t.deepEqual(fired, [3_600_000])
   t.is(environment.clock.wallMs() - before, 3_600_000)
   await t.throwsAsync(
     sim.runUntil(() => false, { withinMs: 100 }),
@@ -104,34 +104,34 @@ test("datagrams are subject to partitions, pauses and loss, and a killed host is
   const got: string[] = []
   const a = await openUdp(sim, sim.environment("a"), "0.0.0.0", [])
   await openUdp(sim, sim.environment("b"), "10.0.0.2", got)
-  const say = async (text: string) => {
+  const send = async (text: string) => {
     a.send(Buffer.from(text), { address: "10.0.0.2", port: 7 })
     await sim.runFor(10)
   }
-  await say("one")
+  await send("one")
   sim.network.partition("a", "b")
-  await say("lost")
+  await send("lost")
   sim.network.heal("a", "b")
   sim.network.pause("b")
-  await say("two")
+  await send("two")
   t.deepEqual(got, ["one"])
   sim.network.resume("b")
   await sim.runFor(1)
   sim.network.shape({ loss: 1 })
-  await say("lost")
+  await send("lost")
   sim.network.shape({ loss: 0 })
   sim.network.kill("b")
-  await say("lost")
-  const reborn = sim.environment("b")
-  await say("nobody listens")
-  await openUdp(sim, reborn, "10.0.0.2", got)
-  await say("three")
+  await send("lost")
+  const restarted = sim.environment("b")
+  await send("nobody listens")
+  await openUdp(sim, restarted, "10.0.0.2", got)
+  await send("three")
   t.deepEqual(got, ["one", "two", "three"])
-  t.like(await reborn.network.openUdp({ address: "10.0.0.2", port: 7 }, { datagram() {}, error() {} }), {
+  t.like(await restarted.network.openUdp({ address: "10.0.0.2", port: 7 }, { datagram() {}, error() {} }), {
     ok: false,
     error: { code: "EADDRINUSE" },
   })
-  t.like(await reborn.network.openUdp({ address: "10.0.0.9", port: 7 }, { datagram() {}, error() {} }), {
+  t.like(await restarted.network.openUdp({ address: "10.0.0.9", port: 7 }, { datagram() {}, error() {} }), {
     ok: false,
     error: { code: "EADDRNOTAVAIL" },
   })
@@ -157,31 +157,31 @@ function dial(environment: Environment, port: number, timeoutMs = 1_000): Talk {
 test("streams stay in order through loss and a short partition, and can be refused, time out or be reset", async (t) => {
   const sim = simulate(2, { network: { loss: 0.3 } })
   const [a, b] = [sim.environment("a"), sim.environment("b")]
-  const heard: string[] = []
+  const received: string[] = []
   await b.network.listenTcp(
     { address: "0.0.0.0", port: 179 },
     {
       connection: (connection) => ({
         opened: () => void connection.send(Buffer.from("welcome")),
-        data: (bytes) => void heard.push(Buffer.from(bytes).toString()),
-        closed: (error) => void heard.push(`closed ${error?.code ?? ""}`.trim()),
+        data: (bytes) => void received.push(Buffer.from(bytes).toString()),
+        closed: (error) => void received.push(`closed ${error?.code ?? ""}`.trim()),
       }),
       error: () => {},
     },
   )
   const first = dial(a, 179, 30_000)
   for (let n = 0; n < 20; n++) first.connection.send(Buffer.from(`${n},`))
-  await sim.runUntil(() => heard.join("").endsWith("19,"), { withinMs: 30_000 })
-  t.is(heard.join(""), Array.from({ length: 20 }, (_, n) => `${n},`).join(""))
+  await sim.runUntil(() => received.join("").endsWith("19,"), { withinMs: 30_000 })
+  t.is(received.join(""), Array.from({ length: 20 }, (_, n) => `${n},`).join(""))
   await sim.runUntil(() => first.events.includes("welcome"), { withinMs: 30_000 })
   sim.network.partition("a")
   first.connection.send(Buffer.from("late"))
   await sim.runFor(5_000)
-  t.not(heard.at(-1), "late")
+  t.not(received.at(-1), "late")
   sim.network.heal()
-  await sim.runUntil(() => heard.at(-1) === "late", { withinMs: 30_000 })
+  await sim.runUntil(() => received.at(-1) === "late", { withinMs: 30_000 })
   first.connection.end()
-  await sim.runUntil(() => first.events.at(-1) === "closed" && heard.at(-1) === "closed", { withinMs: 30_000 })
+  await sim.runUntil(() => first.events.at(-1) === "closed" && received.at(-1) === "closed", { withinMs: 30_000 })
 
   const refused = dial(a, 180, 30_000)
   await sim.runUntil(() => refused.events.length === 1, { withinMs: 60_000 })
@@ -202,7 +202,7 @@ test("streams stay in order through loss and a short partition, and can be refus
 
 test("broadcast, unicast and multicast frames are delivered, but not to the sender or over a dead link", (t) => {
   const sim = simulate(3)
-  const heard: string[] = []
+  const received: string[] = []
   const join = (host: string) => {
     const { packets } = sim.environment(host)
     const interfaces = packets.interfaces()
@@ -210,34 +210,34 @@ test("broadcast, unicast and multicast frames are delivered, but not to the send
     if (card === undefined) throw new Error("no interface")
     const opened = packets.open(
       { interfaceIndex: card.index, frames: "arp" },
-      { frame: (bytes) => void heard.push(`${host} ${bytes[14]}`), error: () => {} },
+      { frame: (bytes) => void received.push(`${host} ${bytes[14]}`), error: () => {} },
     )
     if (!opened.ok) throw new Error(opened.error.message)
     return { socket: opened.value, mac: card.mac }
   }
   const hosts = { a: join("a"), b: join("b"), c: join("c") }
-  const say = async (socket: PacketSocket, to: Uint8Array, mark: number) => {
+  const send = async (socket: PacketSocket, to: Uint8Array, tag: number) => {
     const frame = new Uint8Array(42)
     frame.set(to, 0)
-    frame.set([0x08, 0x06, mark], 12)
+    frame.set([0x08, 0x06, tag], 12)
     // A request.
     frame[21] = 1
     const sent = socket.send(frame)
     await sim.runFor(5)
-    return sent.ok ? heard.splice(0).sort() : sent.error.code
+    return sent.ok ? received.splice(0).sort() : sent.error.code
   }
   const broadcast = new Uint8Array(6).fill(0xff)
   const group = Uint8Array.of(0x33, 0x33, 0, 0, 0, 9)
   return (async () => {
-    t.deepEqual(await say(hosts.a.socket, broadcast, 1), ["b 1", "c 1"])
-    t.deepEqual(await say(hosts.a.socket, hosts.b.mac, 2), ["b 2"])
+    t.deepEqual(await send(hosts.a.socket, broadcast, 1), ["b 1", "c 1"])
+    t.deepEqual(await send(hosts.a.socket, hosts.b.mac, 2), ["b 2"])
     hosts.c.socket.joinGroup(group)
-    t.deepEqual(await say(hosts.a.socket, group, 3), ["c 3"])
+    t.deepEqual(await send(hosts.a.socket, group, 3), ["c 3"])
     sim.network.setLink("b", "eth0", false)
-    t.deepEqual(await say(hosts.a.socket, broadcast, 4), ["c 4"])
-    t.is(await say(hosts.b.socket, broadcast, 5), "ENETDOWN")
+    t.deepEqual(await send(hosts.a.socket, broadcast, 4), ["c 4"])
+    t.is(await send(hosts.b.socket, broadcast, 5), "ENETDOWN")
     sim.network.partition("a", "c")
-    t.deepEqual(await say(hosts.a.socket, broadcast, 6), [])
+    t.deepEqual(await send(hosts.a.socket, broadcast, 6), [])
   })()
 })
 

@@ -152,7 +152,11 @@ test.serial("a busy parent thread does not make a worker count as hung", async (
 test.serial("an ask across threads fails at once when the worker dies", async (t) => {
   const environment = withThread(t)
   await until(() => environment.started.length === 1)
-  const asked = environment.system.ask<WorkerMessage, number>(worker, (replyTo) => ({ kind: "never", replyTo }), 60_000)
+  const response = environment.system.ask<WorkerMessage, number>(
+    worker,
+    (replyTo) => ({ kind: "never", replyTo }),
+    60_000,
+  )
   const inside = environment.system.ask<WorkerMessage, number>(
     refTo<WorkerMessage>("/parent/worker/child"),
     (replyTo) => ({ kind: "never", replyTo }),
@@ -160,7 +164,7 @@ test.serial("an ask across threads fails at once when the worker dies", async (t
   )
   const startMs = performance.now()
   environment.system.send(worker, { kind: "exit" })
-  const [answer, answerInside] = await Promise.all([asked, inside])
+  const [answer, answerInside] = await Promise.all([response, inside])
   t.true(performance.now() - startMs < 10_000)
   for (const each of [answer, answerInside])
     t.like(each, { ok: false, error: { kind: "exit", exit: { reason: "crash" } } })
@@ -174,13 +178,16 @@ test.serial("threads reach each other, ask each other and watch each other", asy
   const [a, b] = [refTo<WorkerMessage>("/parent/a"), refTo<WorkerMessage>("/parent/b")]
   const answer = await system.ask<WorkerMessage, string>(a, (replyTo) => ({ kind: "ask", to: b, replyTo }), 10_000)
   t.deepEqual(answer, { ok: true, value: "got 0" })
-  const nobody = refTo<WorkerMessage>("/parent/c")
-  t.deepEqual(await system.ask<WorkerMessage, string>(a, (replyTo) => ({ kind: "ask", to: nobody, replyTo }), 10_000), {
-    ok: true,
-    value: "failed: exit",
-  })
-  system.send(a, { kind: "watch", target: refTo("/parent/b/child"), tell: parentText })
-  system.send(a, { kind: "watch", target: nobody, tell: parentText })
+  const missing = refTo<WorkerMessage>("/parent/c")
+  t.deepEqual(
+    await system.ask<WorkerMessage, string>(a, (replyTo) => ({ kind: "ask", to: missing, replyTo }), 10_000),
+    {
+      ok: true,
+      value: "failed: exit",
+    },
+  )
+  system.send(a, { kind: "watch", target: refTo("/parent/b/child"), notify: parentText })
+  system.send(a, { kind: "watch", target: missing, notify: parentText })
   await until(() => environment.texts.length === 1)
   t.deepEqual(environment.texts, ["/parent/c gone"])
   // A round trip through a proves that its watch has gone out before b is told to die.
@@ -230,8 +237,8 @@ test.serial("a busy thread rejects excess messages, and the flow resumes afterwa
   const refused = environment.dead.filter((letter) => letter.reason === "thread-busy").length
   t.true(refused > 10_000 && refused < 20_000, `${refused} refused`)
   await until(async () => {
-    const asked = await system.ask(worker, get, 1_000)
-    return asked.ok && asked.value === 20_000 - refused
+    const response = await system.ask(worker, get, 1_000)
+    return response.ok && response.value === 20_000 - refused
   })
   await system.stop()
 })
@@ -334,8 +341,8 @@ requires(linux).serial("a thread that blocks in a system call still replies, res
   await until(() => started === 1)
   const after = (replyTo: ActorRef<number>): SleeperMessage => ({ kind: "after", ms: 3_000, replyTo })
   // Longer than its silence may be: the pings were answered meanwhile.
-  const asked = await running.system.ask(sleeper, after, 20_000)
-  t.true(asked.ok && asked.value >= 3_000)
+  const response = await running.system.ask(sleeper, after, 20_000)
+  t.true(response.ok && response.value >= 3_000)
   t.is(started, 1)
   running.system.send(sleeper, { kind: "throw" })
   await until(() => started === 2)

@@ -5,13 +5,13 @@ import type { Layer2Announcer } from "../../../ui/model/takeovers.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
-const home = "metallb-system"
+const installNamespace = "metallb-system"
 
 const node = (name: string): JsonObject => ({ apiVersion: "v1", kind: "Node", metadata: { name } })
 const speaker = (nodeName: string, ready: boolean): JsonObject => ({
   apiVersion: "v1",
   kind: "Pod",
-  metadata: { name: `speaker-${nodeName}`, namespace: home, labels: { component: "speaker" } },
+  metadata: { name: `speaker-${nodeName}`, namespace: installNamespace, labels: { component: "speaker" } },
   spec: { nodeName },
   status: { conditions: [{ type: "Ready", status: ready ? "True" : "False" }] },
 })
@@ -23,24 +23,24 @@ const web = (status: JsonObject): JsonObject => ({
   status,
 })
 const addressed = web({ loadBalancer: { ingress: [{ ip: "192.0.2.200" }] } })
-const status = (kind: string, said: JsonObject): JsonObject => ({
+const status = (kind: string, reported: JsonObject): JsonObject => ({
   apiVersion: "metallb.io/v1beta1",
   kind,
-  metadata: { name: `${kind}-1`, namespace: home },
-  status: { serviceNamespace: "default", serviceName: "web", ...said },
+  metadata: { name: `${kind}-1`, namespace: installNamespace },
+  status: { serviceNamespace: "default", serviceName: "web", ...reported },
 })
 const session = (bgpStatus: string): JsonObject => ({
   apiVersion: "troupe.dev/v1beta1",
   kind: "BGPSessionState",
-  metadata: { name: "one", namespace: home },
+  metadata: { name: "one", namespace: installNamespace },
   status: { node: "node-1", peerName: "router", bgpStatus },
 })
 
-const rules = { cluster: "test", home, loadBalancerClass: "", atMs: 0, subnets: new Map() }
+const rules = { cluster: "test", home: installNamespace, loadBalancerClass: "", atMs: 0, subnets: new Map() }
 
 function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2Announcer> = new Map()) {
   const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
-  return buildViewModel(objectSet(all, home), { ...rules, answering }).services[0]
+  return buildViewModel(objectSet(all, installNamespace), { ...rules, answering }).services[0]
 }
 
 test("the model gives the reason why a Service is unreachable", (t) => {
@@ -88,7 +88,7 @@ test("nodes with addresses in one subnet share a segment, regardless of their ot
     ["node-3", ["10.0.2.0/24"]],
     ["node-4", ["10.0.3.1/32"]],
   ])
-  const { nodes } = buildViewModel(objectSet(objects, home), { ...rules, answering: new Map(), subnets })
+  const { nodes } = buildViewModel(objectSet(objects, installNamespace), { ...rules, answering: new Map(), subnets })
   t.deepEqual(
     nodes.map(({ segment }) => segment),
     ["10.0.1.0/24", "10.0.1.0/24", "10.0.2.0/24", undefined],
@@ -104,7 +104,7 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
   ): JsonObject => ({
     apiVersion: "troupe.dev/v1beta1",
     kind: "SilentNodeReport",
-    metadata: { name, namespace: home },
+    metadata: { name, namespace: installNamespace },
     spec: {
       node: name,
       renewTime,
@@ -115,7 +115,7 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
   const names = ["node-1", "node-2", "node-3"]
   const cluster = names.flatMap((name) => [node(name), speaker(name, true)])
   const speakers = (...reports: readonly JsonObject[]) =>
-    buildViewModel(objectSet([...cluster, ...reports], home), { ...rules, answering: new Map() }).nodes.map(
+    buildViewModel(objectSet([...cluster, ...reports], installNamespace), { ...rules, answering: new Map() }).nodes.map(
       (one) => one.speaker,
     )
   // The last report of node-1 is from before it lost its power, and does not count.

@@ -210,9 +210,9 @@ live("the session recovers from a killed thread or actor without leaking a socke
   }
   const before = await descriptors()
   net.send({ kind: "kill", path: `/speaker/bfd/${address.client}` })
-  const told = await net.reached(direct, (it) => it.counters.sessionDownEvents > counters.sessionDownEvents)
-  t.is(told.counters.sessionUpEvents, counters.sessionUpEvents, "counters outlive the actor")
-  t.is(told.counters.pathLosses, counters.pathLosses, "a fault of ours says nothing about the path")
+  const reached = await net.reached(direct, (it) => it.counters.sessionDownEvents > counters.sessionDownEvents)
+  t.is(reached.counters.sessionUpEvents, counters.sessionUpEvents, "counters outlive the actor")
+  t.is(reached.counters.pathLosses, counters.pathLosses, "a fault of ours says nothing about the path")
   await net.reached(direct, (it) => it.counters.sessionUpEvents > counters.sessionUpEvents)
   net.send({ kind: "kill", path: "/speaker/bfd" })
   await net.reached(direct, (it) => isDown(it) && it.counters.sessionUpEvents === 0)

@@ -89,24 +89,24 @@ function harmless({ session, frr, ...peer }: DesiredPeer): DesiredPeer {
   })
 }
 
-const wordsInLines = (peer: DesiredPeer): readonly number[] =>
+const tokensPerLine = (peer: DesiredPeer): readonly number[] =>
   renderFrrConf(buildFrrConfiguration([peer]).configuration, options)
     .split(/[\n\r\u2028]/)
     .map((line) => line.split(/\s/).length)
 
 ava("no BGPPeer field can inject a line or a token into frr.conf", (t) => {
-  let told = 0
+  let version = 0
   fc.assert(
     fc.property(anyPeer, (peer) => {
       const { configuration, leftOut } = buildFrrConfiguration([peer])
       t.is(configuration.routers.length, leftOut.size === 0 ? 1 : 0)
       if (leftOut.size > 0) return
-      told++
-      t.deepEqual(wordsInLines(peer), wordsInLines(harmless(peer)))
+      version++
+      t.deepEqual(tokensPerLine(peer), tokensPerLine(harmless(peer)))
     }),
     { numRuns: 1_000 },
   )
-  t.true(told > 100, `${told} could be told`)
+  t.true(version > 100, `${version} could be told`)
 })
 
 requires("vtysh")("FRR accepts every generated file", (t) => {

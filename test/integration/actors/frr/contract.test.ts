@@ -12,7 +12,7 @@ import { startFrrSidecar } from "../../../support/frr/sidecar.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 import { frrAndRouter, routesAt } from "../../../support/frr/network.ts"
 
-async function besideSpeaker(t: ExecutionContext): Promise<Backend> {
+async function startBackend(t: ExecutionContext): Promise<Backend> {
   const site = await frrAndRouter((end) => t.teardown(end))
   const { host, stop } = await startFrrSidecar(site)
   host.extras("")
@@ -38,5 +38,5 @@ async function besideSpeaker(t: ExecutionContext): Promise<Backend> {
   }
 }
 
-if (unmet(frrSidecar) === undefined) testBackendContract("an FRR beside the speaker", besideSpeaker, 60_000)
+if (unmet(frrSidecar) === undefined) testBackendContract("an FRR beside the speaker", startBackend, 60_000)
 else requires(frrSidecar)("an FRR beside the speaker", () => undefined)

@@ -34,11 +34,11 @@ test("troupe frr-metrics serves FRR's counters under MetalLB's names to authoriz
   const options = ["--metrics-port", "0", "--frr-directory", site.frrDirectory, "--kubeconfig", file]
   const exporter = spawn(process.execPath, [main, "frr-metrics", ...options], { stdio: ["ignore", "pipe", "inherit"] })
   t.teardown(() => void exporter.kill())
-  let said = ""
+  let output = ""
   exporter.stdout.on("data", (data: Buffer) => {
-    said += data.toString()
+    output += data.toString()
   })
-  const port = () => /"port":(\d+)/.exec(said)?.[1]
+  const port = () => /"port":(\d+)/.exec(output)?.[1]
   await until("the port is open", () => port() !== undefined, 60_000)
   const get = async (at: string, ...args: readonly string[]): Promise<string> => {
     const url = `https://127.0.0.1:${port()}${at}`

@@ -66,7 +66,7 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
   await until("nothing is wrong any more", () => now()?.problem === undefined, 30_000)
   t.false(output().includes("password-of nobody"))
 
-  const count = (words: string) => output().split(words).length
+  const count = (text: string) => output().split(text).length
   const [reloads, mentions] = [count("FRR reloaded successfully!"), count("198.51.100.8/32")]
   want("198.51.100.7/32", "198.51.100.8/32")
   await until("one more", () => has("198.51.100.7/32") && count("FRR reloaded successfully!") > reloads, 60_000, output)

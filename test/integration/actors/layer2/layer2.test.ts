@@ -25,8 +25,8 @@ interface Line {
   readonly msg?: string
   readonly interface?: string
 }
-const tell = (speaker: Program, command: SpeakerCommand) => speaker.send(command)
-const table = (speaker: Program, entries: readonly Layer2Entry[]) => tell(speaker, { kind: "table", entries })
+const send = (speaker: Program, command: SpeakerCommand) => speaker.send(command)
+const table = (speaker: Program, entries: readonly Layer2Entry[]) => send(speaker, { kind: "table", entries })
 
 async function start(
   entries: readonly Layer2Entry[] = everywhere(vip, vip6),
@@ -50,22 +50,22 @@ const reported = (speaker: Program, fits: (report: Layer2Report) => boolean) =>
 
 async function tree(speaker: Program): Promise<{ readonly tree: TreeNode; readonly descriptors: number }> {
   const before = speaker.lines.length
-  tell(speaker, { kind: "snapshot" })
+  send(speaker, { kind: "snapshot" })
   const seen = await until(() => (speaker.lines.slice(before) as Line[]).find(({ kind }) => kind === "snapshot"))
   return seen as unknown as { tree: TreeNode; descriptors: number }
 }
 
 /** The MACs that answered, one per answer. */
 async function arping(ip: string, ...options: readonly string[]): Promise<string[]> {
-  const said = await wire.clientTries("arping", "-w", "2", "-I", "eth0", ...options, ip)
-  return [...said.matchAll(/bytes from ([0-9a-f:]{17})/g)].map(([, mac = ""]) => mac)
+  const output = await wire.clientTries("arping", "-w", "2", "-I", "eth0", ...options, ip)
+  return [...output.matchAll(/bytes from ([0-9a-f:]{17})/g)].map(([, mac = ""]) => mac)
 }
 const answered = async (ip = vip) => (await arping(ip, "-c", "1")).length > 0
 
 /** The MAC, or MACs, that it hears of; announcements count too. */
 async function ndisc6(ip: string): Promise<string | undefined> {
-  const said = await wire.clientTries("ndisc6", "-m", "-r", "1", "-w", "700", ip, "eth0")
-  const macs = [...said.matchAll(/link-layer address: ([0-9A-F:]{17})/g)].map(([, mac = ""]) => mac.toLowerCase())
+  const output = await wire.clientTries("ndisc6", "-m", "-r", "1", "-w", "700", ip, "eth0")
+  const macs = [...output.matchAll(/link-layer address: ([0-9A-F:]{17})/g)].map(([, mac = ""]) => mac.toLowerCase())
   return macs.length === 0 ? undefined : [...new Set(macs)].join()
 }
 
@@ -191,7 +191,7 @@ live("another host's duplicate address detection fails for an announced IPv6 add
 
 live("a killed interface actor restarts with its table", async (t) => {
   const speaker = await start()
-  tell(speaker, { kind: "kill", path: "/speaker/layer2/eth0" })
+  send(speaker, { kind: "kill", path: "/speaker/layer2/eth0" })
   await speaker.line<Line>(({ msg }) => msg === "deleted NDP responder for interface")
   t.true(await until(() => answered()))
   t.is(await until(() => ndisc6(vip6)), Wire.hostMac)
@@ -207,7 +207,7 @@ live("a terminated thread restarts with its table and leaks no descriptor", asyn
   const { descriptors } = await tree(speaker)
   for (let i = 0; i < 3; i++) {
     speaker.lines.length = 0
-    tell(speaker, { kind: "kill", path: "/speaker/layer2" })
+    send(speaker, { kind: "kill", path: "/speaker/layer2" })
     await responders(speaker)
     t.true(await until(() => answered()))
   }
@@ -217,7 +217,7 @@ live("a terminated thread restarts with its table and leaks no descriptor", asyn
 live("the thread answers while the main thread is busy for seconds", async (t) => {
   const speaker = await start()
   await answered()
-  tell(speaker, { kind: "block", ms: 30_000 })
+  send(speaker, { kind: "block", ms: 30_000 })
   await speaker.line<Line>(({ kind }) => kind === "blocked")
   t.deepEqual(await arping(vip, "-c", "3", "-w", "4"), Array(3).fill(Wire.hostMac))
   t.false((speaker.lines as Line[]).some(({ kind }) => kind === "unblocked"))
@@ -250,7 +250,7 @@ live("a changed interface MAC is announced and used in replies", async (t) => {
 })
 
 /** What holds the interface in that mode, as the kernel counts it. */
-async function wishes(which: "promiscuity" | "allmulti"): Promise<number> {
+async function referenceCount(which: "promiscuity" | "allmulti"): Promise<number> {
   const [link] = JSON.parse(await wire.onHost("ip", "-d", "-j", "link", "show", "eth0")) as Record<string, number>[]
   return link?.[which] ?? 0
 }
@@ -259,14 +259,14 @@ for (const [option, which] of [
   ["allMulticastInterfaces", "allmulti"],
 ] as const) {
   live(`${option}: while there is a responder, and not a moment longer`, async (t) => {
-    const before = await wishes(which)
+    const before = await referenceCount(which)
     const speaker = await start(everywhere(vip), { [option]: "^eth" })
-    t.is(await wishes(which), before + 2)
+    t.is(await referenceCount(which), before + 2)
     // An address that is announced here, asked for at another station: none of our business, though we see it.
     t.deepEqual(await arping(vip, "-c", "1", "-t", "02:00:00:00:00:ee"), [])
     t.true(await answered())
     await speaker.stop()
-    t.is(await wishes(which), before)
+    t.is(await referenceCount(which), before)
   })
 }
 
@@ -284,7 +284,7 @@ requires(prerequisites, vlanDevices).serial("a VLAN interface without addresses 
   }
   await wire.onClient("ip", "addr", "add", "192.0.2.1/24", "dev", "eth0.100")
   await start([{ ip: vip, interfaces: ["eth0.100"] }])
-  const said = async () => wire.clientTries("arping", "-c", "1", "-w", "2", "-I", "eth0.100", vip)
-  t.true(await until(async () => (await said()).includes(Wire.hostMac)))
+  const output = async () => wire.clientTries("arping", "-c", "1", "-w", "2", "-I", "eth0.100", vip)
+  t.true(await until(async () => (await output()).includes(Wire.hostMac)))
   t.deepEqual(await arping(vip, "-c", "1"), [])
 })

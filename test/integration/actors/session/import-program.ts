@@ -8,12 +8,12 @@ import { network } from "../../../support/session/network.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
 const speaker = startSpeaker({ parts: { network, routing: routingPort(importProtocol) } })
-const tell = (line: unknown): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
-let told = 0
+const print = (line: unknown): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
+let version = 0
 let logged = 0
 setInterval(() => {
-  for (; told < speaker.reports.length; told++) tell({ report: speaker.reports[told] })
-  for (; logged < speaker.lines.length; logged++) tell({ log: speaker.lines[logged] })
+  for (; version < speaker.reports.length; version++) print({ report: speaker.reports[version] })
+  for (; logged < speaker.lines.length; logged++) print({ log: speaker.lines[logged] })
 }, 20)
 
 createInterface({ input: process.stdin }).on("line", (line) => {

@@ -97,20 +97,20 @@ function startOnNode(t: ExecutionContext): Speaker {
   let last: BgpReport | undefined
   const log: LogLine[] = []
   createInterface({ input: child.stdout }).on("line", (line) => {
-    const said = JSON.parse(line) as { report: BgpReport } | { log: LogLine }
-    if ("report" in said) last = said.report
-    else log.push(said.log)
+    const parsed = JSON.parse(line) as { report: BgpReport } | { log: LogLine }
+    if ("report" in parsed) last = parsed.report
+    else log.push(parsed.log)
   })
   t.teardown(() => child.kill("SIGKILL"))
-  const tell = (command: unknown): void => void child.stdin.write(`${JSON.stringify(command)}\n`)
+  const send = (command: unknown): void => void child.stdin.write(`${JSON.stringify(command)}\n`)
   return {
-    want: (...want) => tell({ want }),
-    kill: (path) => tell({ kill: path }),
+    want: (...want) => send({ want }),
+    kill: (path) => send({ kill: path }),
     report: () => last,
     session: (peer) => last?.sessions.find((session) => session.name === peer),
     log,
     async shutDown() {
-      tell("shutdown")
+      send("shutdown")
       await exited
     },
     async die() {
@@ -150,7 +150,7 @@ const router = (link: Link, asn: number, prefixes: readonly string[], channel = 
     extraProtocols: statics(...prefixes),
   })
 /** Started, and no longer there for the next test, whatever comes of this one. */
-async function begin(t: ExecutionContext, ...routers: readonly { start(): Promise<void>; stop(): Promise<void> }[]) {
+async function setUp(t: ExecutionContext, ...routers: readonly { start(): Promise<void>; stop(): Promise<void> }[]) {
   t.teardown(() => Promise.all(routers.map((one) => one.stop())))
   await Promise.all(routers.map((one) => one.start()))
 }
@@ -177,7 +177,7 @@ const seen = (): string => `${table()}${table("-6")}${rules()}${rules("-6")}`
 
 test("routes from BIRD are installed with a rule, carry the return traffic, and are removed on stop", async (t) => {
   const bird = router(links[0], 64513, ["0.0.0.0/0", "203.0.113.0/24", "::/0", "2001:db8:c::/48"])
-  await begin(t, bird)
+  await setUp(t, bird)
   t.false(answers("198.51.100.7"), "the node's own default route leads to nobody")
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513))
@@ -214,7 +214,7 @@ test("routes from BIRD are installed with a rule, carry the return traffic, and 
 
 test("routes are removed with their session, and the next speaker removes those of a killed one", async (t) => {
   const bird = router(links[0], 64513, ["0.0.0.0/0", "::/0"])
-  await begin(t, bird)
+  await setUp(t, bird)
   const first = startOnNode(t)
   first.want(peer("r1", links[0], 64513))
   await until("routes", () => /default/.test(table()) && /default/.test(table("-6")), 30_000, seen)
@@ -250,7 +250,7 @@ test("equal routes from two peers use ECMP, a better route wins, and a lost one 
     ["0.0.0.0/0", "10.1.0.0/16"],
     "export filter { if net = 10.1.0.0/16 then bgp_path.prepend(64514); accept; };",
   )
-  await begin(t, first, second)
+  await setUp(t, first, second)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513), peer("r2", links[1], 64514))
   const shared =
@@ -272,7 +272,7 @@ test("filtered, looped and reflected routes are rejected and counted by reason",
     ["0.0.0.0/0", "10.1.0.0/16", "10.2.0.0/16", "192.168.0.0/16"],
     "export filter { if net = 10.2.0.0/16 then bgp_path.prepend(64512); accept; };",
   )
-  await begin(t, bird)
+  await setUp(t, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { prefixes: ["0.0.0.0/0", "10.0.0.0/8{16,24}"], table: 200 }))
   await until("taken", () => speaker.session("r1")?.imported?.accepted === 2)
@@ -284,7 +284,7 @@ test("filtered, looped and reflected routes are rejected and counted by reason",
 
 test("other sources, such as Pods, use imported routes where the main table has only a default route", async (t) => {
   const bird = router(links[0], 64513, ["0.0.0.0/0"])
-  await begin(t, bird)
+  await setUp(t, bird)
   address(node, "lo", "10.244.1.2/32")
   ip("-n", node, "route", "add", "10.244.2.0/24", "via", "100.64.2.2")
   const way = (to: string): string => ip("-n", node, "route", "get", to, "from", "10.244.1.2")
@@ -302,7 +302,7 @@ test("other sources, such as Pods, use imported routes where the main table has 
 const many = Array.from({ length: 20 }, (_, i) => `10.9.${i}.0/24`)
 test("above the prefix limit with warn, the session stays up and further routes are ignored", async (t) => {
   const bird = router(links[0], 64513, many)
-  await begin(t, bird)
+  await setUp(t, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { maximum: 15 }))
   await until("full", () => speaker.session("r1")?.imported?.surplus === true)
@@ -320,7 +320,7 @@ test("above the prefix limit with warn, the session stays up and further routes 
 
 test("above the prefix limit with shutdown, the session ends with Cease/Maximum Number of Prefixes Reached and stays down", async (t) => {
   const bird = router(links[0], 64513, many)
-  await begin(t, bird)
+  await setUp(t, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { maximum: 15, beyondMaximum: "shutdown" }))
   const want = "the peer exceeded the import limit of 15 routes; the session stays down until its settings change"
@@ -336,7 +336,7 @@ test("above the prefix limit with shutdown, the session ends with Cease/Maximum 
 
 test("a route with an unreachable next hop is reported, and installed once the next hop is reachable", async (t) => {
   const bird = router(links[0], 64513, ["10.1.0.0/16"], "export filter { bgp_next_hop = 10.77.0.1; accept; };")
-  await begin(t, bird)
+  await setUp(t, bird)
   ip("-n", node, "route", "add", "unreachable", "10.77.0.0/16")
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513))
@@ -379,7 +379,7 @@ test("a forwarding node imports IPv6 and IPv4 routes via the link-local address 
 protocol radv { interface "to-node" { min ra interval 3; max ra interval 4; }; }`,
     },
   )
-  await begin(t, bird)
+  await setUp(t, bird)
   const speaker = startOnNode(t)
   const { session, routes } = peer("r1", links[0], 64513)
   speaker.want({
@@ -402,7 +402,7 @@ withFrr("a default route and a network from FRR are imported", async (t) => {
     families: both,
     extra: `no bgp network import-check\n address-family ipv4 unicast\n  network 203.0.113.0/24\n  neighbor ${links[0].ours} default-originate\n exit-address-family\n address-family ipv6 unicast\n  network 2001:db8:c::/48\n exit-address-family`,
   })
-  await begin(t, frr)
+  await setUp(t, frr)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513))
   await until(
@@ -419,7 +419,7 @@ withFrr("a default route and a network from FRR are imported", async (t) => {
 test("LOCAL_PREF from GoBGP decides between two internal peers", async (t) => {
   const gobgp = new GoBgp(links[1], { asn: 64512, peerAsn: 64512, families: ["ipv4"] })
   const bird = router(links[0], 64512, ["0.0.0.0/0"], "export filter { bgp_local_pref = 50; accept; };")
-  await begin(t, gobgp, bird)
+  await setUp(t, gobgp, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64512), peer("r2", links[1], 64512))
   await until("the only one", () => /^default via 100\.64\.1\.2/m.test(table()), 30_000, seen)

@@ -109,7 +109,7 @@ withFrr("a passive session with a password accepts FRR", (t) =>
 
 test("two peers share a listener with separate passwords; unknown hosts are refused; it closes with the last peer", async (t) => {
   const [first, second] = [addLink(), addLink()]
-  const stranger = addLink()
+  const unknownLink = addLink()
   const port = await freePort()
   const speaker = start()
   const a = passive("a", first.theirs, port, { password: "one" })
@@ -120,7 +120,7 @@ test("two peers share a listener with separate passwords; unknown hosts are refu
   const birds = [
     new Bird(first, { ...external, connectTo: port, extra: `password "one";` }),
     new Bird(second, { ...external, connectTo: port, extra: `password "two";` }),
-    new Bird(stranger, { ...external, connectTo: port }),
+    new Bird(unknownLink, { ...external, connectTo: port }),
   ]
   await Promise.all(birds.map((bird) => bird.start()))
   await speaker.reached("a", "established")
@@ -128,7 +128,7 @@ test("two peers share a listener with separate passwords; unknown hosts are refu
   await until("the stranger is refused", () => (listeners(speaker)[0]?.refused ?? 0) > 0)
   t.true(
     speaker.lines.some(
-      ({ message, fields }) => message === "BGP connection refused" && fields["from"] === stranger.theirs,
+      ({ message, fields }) => message === "BGP connection refused" && fields["from"] === unknownLink.theirs,
     ),
   )
   t.notRegex(JSON.stringify(speaker.lines), /one"|two"/)

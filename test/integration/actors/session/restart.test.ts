@@ -36,7 +36,7 @@ class Watch {
   readonly #control: BirdControl
   readonly #done: Promise<void>
   #stopped = false
-  asked = 0
+  polls = 0
   missing = 0
 
   constructor(control: BirdControl) {
@@ -48,7 +48,7 @@ class Watch {
     while (!this.#stopped) {
       for (const prefix of kept) {
         const shown = await this.#control.query(`show route ${prefix}`)
-        this.asked++
+        this.polls++
         if (!shown.includes(prefix)) this.missing++
       }
     }
@@ -87,7 +87,7 @@ for (const internal of [false, true]) {
       }
     }
     await watch.stop()
-    t.true(watch.asked > 100, `asked ${watch.asked} times`)
+    t.true(watch.polls > 100, `asked ${watch.polls} times`)
     t.is(watch.missing, 0)
     speaker.want()
     await until("removing the peer takes the routes at once", () => !kept.some(there), 5_000)
@@ -104,7 +104,7 @@ live("without graceful restart, the routes are withdrawn during a restart", asyn
   speaker.want(peer(link, kept))
   await until("routes", () => kept.every((prefix) => bird.route(prefix) !== ""))
   const watch = new Watch(await BirdControl.open(bird.control))
-  await until("watching", () => watch.asked > 10)
+  await until("watching", () => watch.polls > 10)
   t.true(await speaker.system.kill("/speaker/bgp"))
   await until("away", () => watch.missing > 0)
   await until("back", () => kept.every((prefix) => bird.route(prefix) !== ""))
@@ -133,7 +133,7 @@ live("with graceful restart, BIRD keeps the routes while the process is killed a
   try {
     await until("withdrawn after End-of-RIB", () => !leaving.some(there))
     await watch.stop()
-    t.true(watch.asked > 100, `asked ${watch.asked} times`)
+    t.true(watch.polls > 100, `asked ${watch.polls} times`)
     t.is(watch.missing, 0)
   } finally {
     second.kill("SIGKILL")

@@ -76,8 +76,8 @@ for (const [title, extra, settings, hint] of [
     t.not(speaker.session("router")?.state, "established")
     speaker.want(peer("router", link.theirs, extra === "" ? {} : { password }))
     await speaker.reached("router", "established")
-    const told = JSON.stringify([speaker.lines, speaker.reports])
-    t.false(told.includes("hunter2") || told.includes(password), "no password in logs and reports")
+    const output = JSON.stringify([speaker.lines, speaker.reports])
+    t.false(output.includes("hunter2") || output.includes(password), "no password in logs and reports")
     await speaker.system.stop()
     await bird.stop()
   })
@@ -255,10 +255,10 @@ test("an unnumbered router is discovered by its Router Advertisement and receive
     ...unnumbered,
     routes: [{ localPref: 0, communities: [], prefixes: ["198.51.100.7/32", "2001:db8:7::1/128"] }],
   })
-  const nobody = `no Router Advertisement was received on interface "${device}"`
+  const noRouterError = `no Router Advertisement was received on interface "${device}"`
   await until(
     "nobody there yet",
-    () => lastError(speaker).includes(nobody),
+    () => lastError(speaker).includes(noRouterError),
     10_000,
     () => lastError(speaker),
   )

@@ -47,15 +47,15 @@ live("an unnumbered FRR discovers the speaker by Router Advertisements, and acce
   t.is(routes.trim(), "")
 
   // The advertiser recovers from a link flap without a notification.
-  const said = (beginning: string): number =>
-    speaker.lines.filter(({ message }) => message.startsWith(beginning)).length
-  const [failed, began] = [said("cannot send Router Adv"), said("sending Router Adv")]
+  const countLogLines = (prefix: string): number =>
+    speaker.lines.filter(({ message }) => message.startsWith(prefix)).length
+  const [failed, began] = [countLogLines("cannot send Router Adv"), countLogLines("sending Router Adv")]
   t.is(began, 1)
   const ip = (...args: string[]): void => void execFileSync("ip", args)
   ip("link", "set", device, "down")
-  await until("noticed", () => said("cannot send Router Adv") > failed)
+  await until("noticed", () => countLogLines("cannot send Router Adv") > failed)
   ip("link", "set", device, "up")
-  await until("sent again", () => said("sending Router Adv") > began)
+  await until("sent again", () => countLogLines("sending Router Adv") > began)
   t.not(linkLocal(), "none")
   await frr.stop()
 })

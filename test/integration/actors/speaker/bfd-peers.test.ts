@@ -28,9 +28,9 @@ function network(title: string): Network {
   return net
 }
 
-function tell(net: Network, peer: Partial<BGPPeerSpec>, more: PeerCommand["profile"] = {}): void {
-  const told: PeerCommand = { peer: { myASN: 64500, peerASN: 64501, ...peer }, profile: { ...profile, ...more } }
-  net.speaker.send(told)
+function configurePeer(net: Network, peer: Partial<BGPPeerSpec>, more: PeerCommand["profile"] = {}): void {
+  const command: PeerCommand = { peer: { myASN: 64500, peerASN: 64501, ...peer }, profile: { ...profile, ...more } }
+  net.speaker.send(command)
 }
 
 const seenBy = (net: Network): SessionStates | undefined => net.speaker.lines.at(-1) as SessionStates | undefined
@@ -64,7 +64,7 @@ const external = (more: string, bfd = "on"): string => `protocol bgp speaker {
 
 live("unnumbered BIRD: BFD monitors the neighbor that BGP discovered, and takes BGP down", async (t) => {
   const net = network("bulink")
-  tell(net, { peerAddress: "", interface: "eth0" })
+  configurePeer(net, { peerAddress: "", interface: "eth0" })
   await sees(net, "a session that finds nobody", ({ lastError = "" }) => lastError.includes("no Router Advertisement"))
   t.is(seenBy(net)?.bfd, undefined, "nobody to watch yet")
   await net.bird(
@@ -103,7 +103,7 @@ liveFrr("unnumbered FRR: each side monitors the other's link-local address", asy
       " exit-address-family",
     ],
   )
-  tell(net, { peerAddress: "", interface: "eth0" })
+  configurePeer(net, { peerAddress: "", interface: "eth0" })
   t.is(await watchedBy(net), `${linkLocal.client} 50 ms`)
   t.truthy(await frrUp(frr))
   net.link("down")
@@ -122,7 +122,7 @@ liveFrr("internal FRR: BFD selects single-hop on the link and multihop off it au
   for (const where of ["client", "far"] as const) {
     const net = network(`fi${where}`)
     const frr = await net.frr(where, [], bgp(address[where]))
-    tell(net, { peerASN: 64500, peerAddress: address[where] }, { transmitInterval: 300, receiveInterval: 300 })
+    configurePeer(net, { peerASN: 64500, peerAddress: address[where] }, { transmitInterval: 300, receiveInterval: 300 })
     t.is(await watchedBy(net), `${address[where]}${where === "far" ? " multihop" : ""} 300 ms`)
     t.truthy(await frrUp(frr))
     t.is(/multihop/.test(frr.vtysh("show bfd peers")), where === "far")
@@ -143,7 +143,7 @@ live("internal BIRD off the link: multihop BFD takes BGP down when the path is c
 `,
   )
   // BIRD sends over several hops with the system's TTL.
-  tell(net, { peerASN: 64500, peerAddress: address.far }, { minimumTtl: 60 })
+  configurePeer(net, { peerASN: 64500, peerAddress: address.far }, { minimumTtl: 60 })
   t.is(await watchedBy(net), `${address.far} multihop 50 ms`)
   t.regex(bird.query("show", "bfd", "sessions"), /192\.0\.2\.2\s+---\s+Up/)
   net.link("down")
@@ -154,7 +154,7 @@ live("BFD opens separate sockets for a peer that is bound to a device, as for a 
   // Any device will do to be bound to; that packets of a real VRF come to such a socket, only a VRF can show.
   const net = network("bvrf")
   await net.bird("client", interval, external(""))
-  tell(net, { peerAddress: address.client, vrf: "eth0" })
+  configurePeer(net, { peerAddress: address.client, vrf: "eth0" })
   t.is(await watchedBy(net), `${address.client} in eth0 50 ms`)
   net.link("down")
   await sees(net, "BGP down by BFD", lostByBfd)
@@ -167,7 +167,7 @@ requires(birdRouter, vrfDevices).serial("BGP and BFD come up and go down in a VR
   await inside("link", "set", "red", "up")
   await inside("link", "set", "eth0", "master", "red")
   await net.bird("client", interval, external(""))
-  tell(net, { peerAddress: address.client, vrf: "red" })
+  configurePeer(net, { peerAddress: address.client, vrf: "red" })
   t.is(await watchedBy(net), `${address.client} in red 50 ms`)
   net.link("down")
   await sees(net, "BGP down by BFD", lostByBfd)
@@ -176,9 +176,13 @@ requires(birdRouter, vrfDevices).serial("BGP and BFD come up and go down in a VR
 live("a changed BFD profile is negotiated without affecting the BGP session", async (t) => {
   const net = network("bprof")
   const bird = await net.bird("client", interval, external(""))
-  tell(net, { peerAddress: address.client })
+  configurePeer(net, { peerAddress: address.client })
   const before = await sees(net, "both up", isUp)
-  tell(net, { peerAddress: address.client }, { transmitInterval: 200, receiveInterval: 120, detectMultiplier: 20 })
+  configurePeer(
+    net,
+    { peerAddress: address.client },
+    { transmitInterval: 200, receiveInterval: 120, detectMultiplier: 20 },
+  )
   await sees(net, "agreed", ({ watches }) => watches === `${address.client} 200 ms`)
   t.true(await until(() => /\s0\.120\s+4\.000/.test(bird.query("show", "bfd", "sessions"))))
   const after = seenBy(net)
@@ -193,7 +197,7 @@ for (const [bfd, kept] of [
   live(`graceful restart and BFD: the speaker is killed; BIRD with "bfd ${bfd}" ${what}`, async (t) => {
     const net = network(`bgr${bfd}`)
     const bird = await net.bird("client", interval, external("graceful restart aware;", bfd))
-    tell(net, { peerAddress: address.client, enableGracefulRestart: true })
+    configurePeer(net, { peerAddress: address.client, enableGracefulRestart: true })
     await sees(net, "both up", isUp)
     t.true(await until(() => hasRoute(bird)))
     process.kill(net.speaker.pid, "SIGKILL")

@@ -44,8 +44,8 @@ async function watched(name: string): Promise<{ readonly net: Network; readonly 
 }
 `,
   )
-  const told: PeerCommand = { peer: { myASN: 64500, peerASN: 64501, peerAddress: address.client }, profile }
-  net.speaker.send(told)
+  const command: PeerCommand = { peer: { myASN: 64500, peerASN: 64501, peerAddress: address.client }, profile }
+  net.speaker.send(command)
   await sees(net, "both up", isUp)
   if (!(await until(() => hasRoute(bird)))) throw new Error("BIRD has no route")
   return { net, bird }

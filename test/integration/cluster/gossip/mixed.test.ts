@@ -35,14 +35,14 @@ const secret = "MDEyMzQ1Njc4OWFiY2RlZg"
 const profile = { pushPullIntervalMs: 3000 }
 
 /** What our speakers say of themselves; real nodes carry it on without a word. */
-const mark = { version: nodeMetaVersion, macs: ["02:00:00:00:00:0a", "02:00:00:00:00:0b"] }
+const nodeMeta = { version: nodeMetaVersion, macs: ["02:00:00:00:00:0a", "02:00:00:00:00:0b"] }
 
 let hosts = 1
 const nextAddress = () => `127.0.0.${++hosts}`
 
 async function ours(name: string, encrypted: boolean, thread = false): Promise<OurPeer> {
   const security = encrypted ? { secretKey: secret } : {}
-  return startOurs({ name, bindAddress: nextAddress(), bindPort: 0, profile, mark, ...security }, thread)
+  return startOurs({ name, bindAddress: nextAddress(), bindPort: 0, profile, mark: nodeMeta, ...security }, thread)
 }
 async function theirs(name: string, encrypted: boolean): Promise<Peer> {
   const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(metallbKey(Buffer.from(secret)))] : [])]
@@ -59,17 +59,17 @@ async function agree(peers: readonly Peer[]): Promise<void> {
  * What a real node complains about, but for the one that was killed, and for what a machine too busy to run a process
  * for half a second brings about.
  */
-function complaints(peers: readonly Peer[], about?: Peer): string[] {
+function warningsOf(peers: readonly Peer[], about?: Peer): string[] {
   const expected = about && new RegExp(`${about.name}\\b|${about.address.replaceAll(".", "\\.")}:${about.port}\\b`)
   return peers.flatMap(({ name, log }) =>
     log
-      .filter((line) => /\[(ERR|WARN)\]/.test(line) && !ownTrouble.test(line) && !expected?.test(line))
+      .filter((line) => /\[(ERR|WARN)\]/.test(line) && !expectedWarnings.test(line) && !expected?.test(line))
       .map((line) => `${name}: ${line}`),
   )
 }
 
 /** Of a machine with too much to do; and of memberlist that closes its own socket while it gossips its good-bye. */
-const ownTrouble = /Refuting a|UDP probes failed|use of closed network connection/
+const expectedWarnings = /Refuting a|UDP probes failed|use of closed network connection/
 
 async function mixed(encrypted: boolean): Promise<{ us: OurPeer[]; them: Peer[]; all: Peer[] }> {
   const us = [await ours("ours-a", encrypted), await ours("ours-b", encrypted, true)]
@@ -115,9 +115,9 @@ for (const encrypted of [true, false]) {
         () => "time passes",
       )
       await agree(all)
-      t.deepEqual(complaints(them), [])
+      t.deepEqual(warningsOf(them), [])
       for (const peer of us) {
-        for (const { name } of us) t.deepEqual(peer.seen.find((member) => member.name === name)?.mark, mark, name)
+        for (const { name } of us) t.deepEqual(peer.seen.find((member) => member.name === name)?.mark, nodeMeta, name)
         for (const { name } of them) t.is(peer.seen.find((member) => member.name === name)?.mark, undefined, name)
         const { faults, healthScore, packetsReceived, streamsAccepted, streamsOpened } = await peer.counters()
         t.deepEqual(faults, {})
@@ -141,7 +141,7 @@ for (const encrypted of [true, false]) {
       40_000,
     )
     within(t, `kill -9 of ours, ${how}`, rest, victim, killedAt)
-    t.deepEqual(complaints(them, victim), [])
+    t.deepEqual(warningsOf(them, victim), [])
 
     const again = await startOurs({
       name: victim.name,
@@ -172,7 +172,7 @@ for (const encrypted of [true, false]) {
       us.map((peer) => peer.states()[victim.name]),
       ["dead", "dead"],
     )
-    t.deepEqual(complaints(them, victim), [])
+    t.deepEqual(warningsOf(them, victim), [])
   })
 
   live(`${how}: a good-bye of either kind is heard at once, without suspicion`, async (t) => {
@@ -193,7 +193,7 @@ for (const encrypted of [true, false]) {
       t.is(us[0]?.states()[leaver.name], "left")
       await leaver.end()
     }
-    t.deepEqual(complaints(them), [])
+    t.deepEqual(warningsOf(them), [])
   })
 }
 
@@ -205,13 +205,13 @@ live(
     const [witness, victim] = us
     if (!witness || !victim) throw new Error("two of ours")
     const forEver = encodeMessage({ kind: "dead", node: victim.name, from: "somebody", incarnation: 0xffff_ffff })
-    const stranger = createSocket("udp4")
-    for (const { port, address } of all) stranger.send(forEver, port, address)
+    const outsider = createSocket("udp4")
+    for (const { port, address } of all) outsider.send(forEver, port, address)
     await until(
       () => them.every((peer) => !peer.members().includes(victim.name)),
       () => "memberlist believes it",
     )
-    stranger.close()
+    outsider.close()
     for (const peer of us) t.is(peer.states()[victim.name], "alive")
     // Each real node forgets it 30 s later, and may meanwhile hear of it from one that has not.
     const names = all.map(({ name }) => name).sort()
@@ -260,7 +260,7 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
   while ((await streams()) === before && performance.now() < endMs)
     await new Promise((resolve) => setTimeout(resolve, 100))
   t.true((await streams()) > before, "a sync that a real node began")
-  t.deepEqual(complaints(them), [])
+  t.deepEqual(warningsOf(them), [])
   await agree([us, ...them])
 })
 
@@ -295,7 +295,7 @@ requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
     () => us.states()["real-a"] === "left",
     () => JSON.stringify(us.states()),
   )
-  t.deepEqual(complaints([them]), [])
+  t.deepEqual(warningsOf([them]), [])
 })
 
 live(
@@ -303,7 +303,7 @@ live(
   async (t) => {
     t.timeout(120_000)
     const host = await theirs("real-a", true)
-    const stranger = await startOurs({
+    const outsider = await startOurs({
       name: "stranger",
       bindAddress: nextAddress(),
       bindPort: 0,
@@ -311,21 +311,21 @@ live(
       secretKey: "other",
     })
     const plain = await ours("plain", false)
-    for (const peer of [stranger, plain]) peer.join(host)
+    for (const peer of [outsider, plain]) peer.join(host)
     const failed = (peer: OurPeer) => peer.log.some((line) => line.includes("partial join"))
     await until(
-      () => failed(stranger) && failed(plain),
-      () => stranger.log.join("\n"),
+      () => failed(outsider) && failed(plain),
+      () => outsider.log.join("\n"),
     )
-    host.join(stranger)
+    host.join(outsider)
     await until(
       () => host.log.length > 0,
       () => "no word",
     )
     t.deepEqual(
-      [host, stranger, plain].map((peer) => peer.members()),
+      [host, outsider, plain].map((peer) => peer.members()),
       [["real-a"], ["stranger"], ["plain"]],
     )
-    t.false([...stranger.log, ...plain.log, ...host.log].some((line) => line.includes(secret)))
+    t.false([...outsider.log, ...plain.log, ...host.log].some((line) => line.includes(secret)))
   },
 )

@@ -38,7 +38,7 @@ test("the witness is off by default, is set by flag or environment, and is not n
   t.truthy(await opened(["--witness=redis://h"], { [passwordVariable]: "secret" }))
 })
 
-for (const [args, sentence] of [
+for (const [args, message] of [
   [["--witness=http://:hunter2@h"], /^witness must be redis:\/\/HOST/],
   [
     ["--witness=redis://h", "--witness-split=maybe"],
@@ -47,19 +47,19 @@ for (const [args, sentence] of [
   [["--witness=redis://h", "--witness-prefix=a b"], /^witness-prefix must be/],
 ] as const) {
   test(`invalid flags get a one-line error: ${args.join(" ")}`, async (t) => {
-    const complaint = await t.throwsAsync(opened(args), { instanceOf: UserError })
-    t.regex(complaint.message, sentence)
-    t.notRegex(complaint.message, /hunter2/)
+    const error = await t.throwsAsync(opened(args), { instanceOf: UserError })
+    t.regex(error.message, message)
+    t.notRegex(error.message, /hunter2/)
   })
 }
 
 test("a missing password is read again for each request", async (t) => {
   const file = path.join(directory, "later")
   const witness = await opened(["--witness=redis://127.0.0.1:1", `--witness-password-file=${file}`])
-  const ask = async () => witness?.store.exchange({ node: "a", macs: [], ttlMs: 1_000 }, [])
-  await t.throwsAsync(ask, { message: `witness-password-file: cannot read ${file}: ENOENT` })
+  const exchange = async () => witness?.store.exchange({ node: "a", macs: [], ttlMs: 1_000 }, [])
+  await t.throwsAsync(exchange, { message: `witness-password-file: cannot read ${file}: ENOENT` })
   fs.writeFileSync(file, "secret")
-  await t.throwsAsync(ask, { message: /ECONNREFUSED/ })
+  await t.throwsAsync(exchange, { message: /ECONNREFUSED/ })
   witness?.store.close()
 })
 
@@ -72,9 +72,9 @@ test("a password that is changed while the speaker runs is read again", async (t
     witness?.store.close()
     await redis.remove()
   })
-  const ask = () => witness?.store.exchange({ node: "a", macs: [], ttlMs: 1_000 }, [])
+  const exchange = () => witness?.store.exchange({ node: "a", macs: [], ttlMs: 1_000 }, [])
   const isRight = () =>
-    ask()
+    exchange()
       ?.then(() => true as const)
       .catch(() => undefined)
   await until(isRight, "the first password does not fit")

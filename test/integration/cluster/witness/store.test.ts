@@ -57,14 +57,14 @@ const claim = (epoch?: number, ip = web): WitnessRequest => ({
 const watch: WitnessRequest = { ip: web, what: { kind: "watch" } }
 const release: WitnessRequest = { ip: web, what: { kind: "release" } }
 const as = (to: WitnessStore, node: string, ttlMs = 60_000) => ({
-  ask: async (...questions: readonly WitnessRequest[]) => to.exchange({ node, macs, ttlMs }, questions),
-  async one(question: WitnessRequest): Promise<WitnessResponse> {
-    const [answer] = await to.exchange({ node, macs, ttlMs }, [question])
+  exchange: async (...requests: readonly WitnessRequest[]) => to.exchange({ node, macs, ttlMs }, requests),
+  async one(request: WitnessRequest): Promise<WitnessResponse> {
+    const [answer] = await to.exchange({ node, macs, ttlMs }, [request])
     if (answer === undefined) throw new Error("no answer")
     return answer
   },
 })
-const whom = ({ others }: WitnessResponse) => others.map(({ node, epoch }) => [node, epoch])
+const otherNodes = ({ others }: WitnessResponse) => others.map(({ node, epoch }) => [node, epoch])
 
 const kinds = {
   async Redis() {
@@ -76,11 +76,11 @@ const kinds = {
     return { make: async () => memory.store(), forget: async () => memory.forget() }
   },
 } as const
-for (const [kind, begin] of Object.entries(kinds)) {
+for (const [kind, setUp] of Object.entries(kinds)) {
   test.serial(
     `${kind}: a renewed claim keeps its epoch, a second claim gets a newer one, and both coexist`,
     async (t) => {
-      const { make } = await begin()
+      const { make } = await setUp()
       const [alpha, bravo] = [as(await make(), "alpha"), as(await make(), "bravo")]
       const first = await alpha.one(claim())
       t.like(first.own, { node: "alpha", epoch: 1, macs })
@@ -93,18 +93,18 @@ for (const [kind, begin] of Object.entries(kinds)) {
       t.is(again.own?.epoch, 1)
       const other = await bravo.one(claim())
       t.is(other.own?.epoch, 2)
-      t.deepEqual(whom(other), [["alpha", 1]])
-      t.deepEqual(whom(await alpha.one(claim(1))), [["bravo", 2]])
-      t.deepEqual(whom(await bravo.one(release)), [["alpha", 1]])
+      t.deepEqual(otherNodes(other), [["alpha", 1]])
+      t.deepEqual(otherNodes(await alpha.one(claim(1))), [["bravo", 2]])
+      t.deepEqual(otherNodes(await bravo.one(release)), [["alpha", 1]])
       const left = await alpha.one(claim(1))
-      t.deepEqual([left.own?.epoch, whom(left)], [1, []])
+      t.deepEqual([left.own?.epoch, otherNodes(left)], [1, []])
       t.is((await bravo.one(watch)).own, undefined)
       t.is((await bravo.one(claim())).own?.epoch, 3, "an epoch is given once")
     },
   )
 
   test.serial(`${kind}: a claim expires without renewal, and a late renewal restarts it in its epoch`, async (t) => {
-    const { make } = await begin()
+    const { make } = await setUp()
     const [alpha, bravo] = [as(await make(), "alpha", 200), as(await make(), "bravo", 200)]
     const first = await alpha.one(claim())
     await until(async () => ((await bravo.one(watch)).others.length === 0 ? true : undefined), "the claim does not end")
@@ -115,21 +115,21 @@ for (const [kind, begin] of Object.entries(kinds)) {
   })
 
   test.serial(`${kind}: a claim that is renewed late but before it expires also restarts`, async (t) => {
-    const { make } = await begin()
+    const { make } = await setUp()
     const alpha = as(await make(), "alpha", 60_000)
     const first = await alpha.one(claim())
     // The same claim, asked for with half a life that is shorter than the time since.
-    const hasty = as(await make(), "alpha", 2000)
+    const shortLived = as(await make(), "alpha", 2000)
     const late = await until(async () => {
       await new Promise((done) => setTimeout(done, 1100))
-      const renewed = await hasty.one(claim(1))
+      const renewed = await shortLived.one(claim(1))
       return renewed.own?.epoch === 1 ? renewed : undefined
     }, "no claim")
     t.true((late.own?.sinceMs ?? 0) > (first.own?.sinceMs ?? 0))
   })
 
   test.serial(`${kind}: a store that lost its data recovers from the nodes' state`, async (t) => {
-    const { make, forget } = await begin()
+    const { make, forget } = await setUp()
     const [alpha, bravo] = [as(await make(), "alpha"), as(await make(), "bravo")]
     await alpha.one(claim(7))
     await forget()
@@ -151,10 +151,10 @@ test.serial("one Redis serves many addresses of both families and two clusters",
   const ips = Array.from({ length: 500 }, (_, i) => (i % 2 === 0 ? `198.18.${i >> 8}.${i & 255}` : `2001:db8::${i}`))
   const alpha = as(await store(redis.url), "alpha")
   const other = as(await store(redis.url, { prefix: "other:" }), "bravo")
-  const answers = await alpha.ask(...ips.map((ip) => claim(undefined, ip)))
+  const answers = await alpha.exchange(...ips.map((ip) => claim(undefined, ip)))
   t.is(answers.length, 500)
   t.true(answers.every(({ own }) => own?.epoch === 1))
-  t.deepEqual(whom(await other.one(claim(undefined, ips[0]))), [])
+  t.deepEqual(otherNodes(await other.one(claim(undefined, ips[0]))), [])
 })
 
 test.serial("foreign data under our keys is reported or removed", async (t) => {
@@ -193,9 +193,9 @@ test.serial("requests to a killed Redis fail at once, and succeed after its rest
   const alpha = as(await store(redis.url), "alpha")
   await alpha.one(claim())
   await redis.kill()
-  const begunMs = performance.now()
+  const startedMs = performance.now()
   await t.throwsAsync(alpha.one(claim(1)))
-  t.true(performance.now() - begunMs < 5000)
+  t.true(performance.now() - startedMs < 5000)
   await redis.start()
   const back = await until(() => alpha.one(claim(1)).catch(() => undefined), "it does not come back")
   t.is(back.own?.epoch, 1)
@@ -288,7 +288,7 @@ test("the witness URL is parsed and formatted for display", (t) => {
 
 test.serial("an exchange about 4,096 addresses takes one round trip", async (t) => {
   const redis = await server()
-  const questions = Array.from({ length: 4_096 }, (_, i) => claim(undefined, `10.0.${i >> 8}.${i & 255}`))
+  const requests = Array.from({ length: 4_096 }, (_, i) => claim(undefined, `10.0.${i >> 8}.${i & 255}`))
   // From the first address on, the proxy withholds replies until it has seen the last address.
   const proxy = createServer((client) => {
     const upstream = connect(redis.socket)
@@ -303,8 +303,8 @@ test.serial("an exchange about 4,096 addresses takes one round trip", async (t) 
   })
   const port = await freePort()
   open.push(proxy.listen(port, "127.0.0.1"))
-  const exchange = async () => as(await store(`redis://127.0.0.1:${port}`), "alpha").ask(...questions)
+  const exchange = async () => as(await store(`redis://127.0.0.1:${port}`), "alpha").exchange(...requests)
   // A busy machine can exceed the store's timeout. A client that needs two round trips fails on every new connection.
   const answers = await exchange().catch(exchange).catch(exchange)
-  t.is(answers.filter(({ own }) => own?.node === "alpha").length, questions.length)
+  t.is(answers.filter(({ own }) => own?.node === "alpha").length, requests.length)
 })

@@ -40,9 +40,9 @@ const loop = {
   },
 } as unknown as RawLoop
 const loopback = 1
-const came: number[] = []
+const received: number[] = []
 const open = (which: number) => {
-  const frame = () => void came.push(which)
+  const frame = () => void received.push(which)
   const error = ({ message }: { readonly message: string }) => {
     throw new Error(message)
   }
@@ -55,4 +55,4 @@ const [mac, target] = [Uint8Array.of(2, 0, 0, 0, 0, 1), "192.0.2.1" as Ip]
 const sent = open(1).send(arpRequestFrame({ mac, target, senderIp: undefined, to: undefined }))
 if (!sent.ok) throw new Error(sent.error.message)
 for (const run of ready) run()
-console.log(JSON.stringify(came))
+console.log(JSON.stringify(received))

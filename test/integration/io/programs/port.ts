@@ -17,34 +17,34 @@ const loop = createRawLoop()
 const port: PacketPort = packetPort(loop)
 let socket: PacketSocket | undefined
 
-const tell = (line: Readonly<Record<string, unknown>>) => process.stdout.write(`${JSON.stringify(line)}\n`)
+const print = (line: Readonly<Record<string, unknown>>) => process.stdout.write(`${JSON.stringify(line)}\n`)
 
 function perform(command: PortCommand): void {
   switch (command.kind) {
     case "interfaces":
-      return void tell({ kind: "interfaces", outcome: port.interfaces() })
+      return void print({ kind: "interfaces", outcome: port.interfaces() })
     case "watch": {
-      const watch = port.watchInterfaces(() => tell({ kind: "changed" }))
-      return void tell({ kind: "watching", ok: watch.ok })
+      const watch = port.watchInterfaces(() => print({ kind: "changed" }))
+      return void print({ kind: "watching", ok: watch.ok })
     }
     case "open": {
       const opened = port.open(command.at, {
-        frame: (bytes) => tell({ kind: "frame", hex: Buffer.from(bytes).toString("hex") }),
-        error: (error) => tell({ kind: "error", ...error }),
+        frame: (bytes) => print({ kind: "frame", hex: Buffer.from(bytes).toString("hex") }),
+        error: (error) => print({ kind: "error", ...error }),
       })
       if (opened.ok) socket = opened.value
-      return void tell({ kind: "opened", ...(opened.ok ? { ok: true } : opened) })
+      return void print({ kind: "opened", ...(opened.ok ? { ok: true } : opened) })
     }
     case "send":
-      return void tell({ kind: "sent", outcome: socket?.send(Buffer.from(command.hex, "hex")) })
+      return void print({ kind: "sent", outcome: socket?.send(Buffer.from(command.hex, "hex")) })
     case "join":
-      return void tell({ kind: "joined", outcome: socket?.joinGroup(Buffer.from(command.hex, "hex")) })
+      return void print({ kind: "joined", outcome: socket?.joinGroup(Buffer.from(command.hex, "hex")) })
     case "leave":
       socket?.leaveGroup(Buffer.from(command.hex, "hex"))
-      return void tell({ kind: "left" })
+      return void print({ kind: "left" })
     case "close":
       socket?.close()
-      return void tell({ kind: "closed" })
+      return void print({ kind: "closed" })
     default:
       return command satisfies never
   }

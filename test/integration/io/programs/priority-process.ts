@@ -4,5 +4,5 @@ import { disableParallelGc } from "../../../../io/priority.ts"
 
 disableParallelGc()
 const worker = new Worker(new URL("./priority-worker.ts", import.meta.url), { workerData: process.argv[2] })
-worker.on("message", (said) => void process.stdout.write(`${JSON.stringify(said)}\n`))
+worker.on("message", (report) => void process.stdout.write(`${JSON.stringify(report)}\n`))
 process.stdin.resume().on("end", () => process.exit(0))

@@ -19,10 +19,10 @@ export type PriorityReport =
   | { readonly kind: "changed"; readonly change: PriorityChange; readonly policies: ReturnType<typeof policies> }
   | { readonly kind: "rested"; readonly usedMs: number }
 
-const say = (said: PriorityReport) => parentPort?.postMessage(said, [])
+const post = (report: PriorityReport) => parentPort?.postMessage(report, [])
 const loop = createRawLoop()
-const priority = new ThreadPriority(loop.timers, (change) => say({ kind: "changed", change, policies: policies() }))
-say({ kind: "begun", ok: priority.preferThisThread().ok, policies: policies() })
+const priority = new ThreadPriority(loop.timers, (change) => post({ kind: "changed", change, policies: policies() }))
+post({ kind: "begun", ok: priority.preferThisThread().ok, policies: policies() })
 
 const usedMs = () => {
   const { user, system } = process.threadCpuUsage()
@@ -37,7 +37,7 @@ function collect(): void {
   if (kept.length > 100_000) kept = []
   const fromMs = usedMs()
   loop.timers.after(restMs, () => {
-    say({ kind: "rested", usedMs: usedMs() - fromMs })
+    post({ kind: "rested", usedMs: usedMs() - fromMs })
     collect()
   })
 }

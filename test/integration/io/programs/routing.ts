@@ -8,7 +8,7 @@ export type RoutingCommand =
   | { readonly kind: "reach"; readonly address: string; readonly device?: string }
 
 const port = routingPort(179)
-let asked = 0
+let requestCount = 0
 
 function perform(command: RoutingCommand): unknown {
   switch (command.kind) {
@@ -23,5 +23,5 @@ function perform(command: RoutingCommand): unknown {
 
 createInterface({ input: process.stdin }).on("line", (line) => {
   const answer = perform(JSON.parse(line) as RoutingCommand)
-  process.stdout.write(`${JSON.stringify({ id: ++asked, answer })}\n`)
+  process.stdout.write(`${JSON.stringify({ id: ++requestCount, answer })}\n`)
 })

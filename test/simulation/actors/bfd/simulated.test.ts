@@ -19,7 +19,7 @@ interface Node {
   readonly system: System
   readonly reports: BfdReport[]
   /** As after a restart of the whole actor. */
-  tellAgain(...sessions: DesiredBfdSession[]): void
+  republish(...sessions: DesiredBfdSession[]): void
   want(...sessions: DesiredBfdSession[]): void
   session(): BfdSessionReport | undefined
 }
@@ -49,7 +49,7 @@ function node(
   return {
     system,
     reports,
-    tellAgain(...sessions) {
+    republish(...sessions) {
       system.send(bfd, { kind: "subscribe", subscriber: ref })
       system.send(bfd, { kind: "sessions", sessions })
     },
@@ -186,8 +186,8 @@ test("the session always recovers from seeded kills on both sides", async (t) =>
         withinMs: 5_000,
       })
       await sim.runFor(300)
-      a.tellAgain(to("10.0.0.2"))
-      b.tellAgain(to("10.0.0.1"))
+      a.republish(to("10.0.0.2"))
+      b.republish(to("10.0.0.1"))
     }
     await sim.runUntil(() => a.session()?.state === "up" && b.session()?.state === "up", { withinMs: 20_000 })
   }

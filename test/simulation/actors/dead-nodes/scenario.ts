@@ -90,9 +90,9 @@ export async function runScenario(seed: number): Promise<Outcome> {
     }
   }
 
-  async function during(what: string, ms: number, begin: () => void, end: () => void): Promise<void> {
+  async function during(what: string, ms: number, inject: () => void, end: () => void): Promise<void> {
     faultLog.push(`${(environment.nowMs() / 1000).toFixed(2)} s: ${what} for ${ms} ms`)
-    begin()
+    inject()
     await environment.pass(ms, check)
     end()
     await environment.pass(random.between(0, 90) * 1000, check)
@@ -125,8 +125,8 @@ export async function runScenario(seed: number): Promise<Outcome> {
     async () => {
       const name = node()
       const ms = random.between(100, 5_000)
-      const begin = () => environment.pause(name, "process")
-      await during(`all processes of ${name} are stopped`, ms, begin, () => environment.recover(name))
+      const inject = () => environment.pause(name, "process")
+      await during(`all processes of ${name} are stopped`, ms, inject, () => environment.recover(name))
     },
     async () => {
       const name = node()
@@ -160,7 +160,7 @@ export async function runScenario(seed: number): Promise<Outcome> {
     async () => {
       // A node dies during an outage of the API server.
       const name = node()
-      const begin = () => {
+      const inject = () => {
         environment.apiServer("away")
         environment.powerOff(name)
       }
@@ -168,7 +168,7 @@ export async function runScenario(seed: number): Promise<Outcome> {
         environment.apiServer("back")
         environment.recover(name)
       }
-      await during(`the API server is away, and ${name} loses its power`, random.between(1, 60) * 1000, begin, end)
+      await during(`the API server is away, and ${name} loses its power`, random.between(1, 60) * 1000, inject, end)
     },
   ]
   await environment.pass(15_000, check)

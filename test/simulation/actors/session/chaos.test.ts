@@ -11,7 +11,7 @@ const addressOf = (router: Router): string => `10.1.0.${routers.indexOf(router) 
 const steps = 60
 
 /** Small and good enough; the seed is in the name of the test. */
-function dice(seed: number): (sides: number) => number {
+function seededRandom(seed: number): (sides: number) => number {
   let state = seed * 2_654_435_761
   return (sides) => {
     state = (state + 0x6d2b79f5) | 0
@@ -23,7 +23,7 @@ function dice(seed: number): (sides: number) => number {
 
 for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
   test(`seed ${seed}: after partitions, reboots, killed actors and route changes, every router has exactly its routes`, async (t) => {
-    const roll = dice(seed)
+    const roll = seededRandom(seed)
     const sim = simulate(seed)
     const running = new Map<Router, SimulatedRouter>()
     const boot = async (router: Router): Promise<void> => {
@@ -36,7 +36,7 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
     const speaker = startSpeaker({ environment, config: {} })
     const wanted = new Map<Router, string[]>(routers.map((router) => [router, []]))
     const everWanted = new Map<Router, Set<string>>(routers.map((router) => [router, new Set()]))
-    const tell = (): void => {
+    const publish = (): void => {
       const peers = [...wanted].map(
         ([router, prefixes]): DesiredPeer => ({
           name: router,
@@ -51,9 +51,9 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
       const prefixes = Array.from({ length: roll(40) }, () => `10.2${network}.0.${roll(60)}/32`)
       wanted.set(router, [...new Set(prefixes)])
       for (const prefix of prefixes) everWanted.get(router)?.add(prefix)
-      tell()
+      publish()
     }
-    tell()
+    publish()
     for (let step = 0; step < steps; step++) {
       const router = routers[roll(routers.length)] ?? "r1"
       switch (roll(8)) {

@@ -138,7 +138,7 @@ async function perform(it: Speaker, model: Model, action: Action): Promise<void>
 }
 
 test("the threads converge after any crashes, and an unchanged Service never flaps", async (t) => {
-  let told = 0
+  let updates = 0
   await fc.assert(
     fc.asyncProperty(
       fc.array(action, { minLength: 10, maxLength: 80, size: "max" }),
@@ -170,7 +170,7 @@ test("the threads converge after any crashes, and an unchanged Service never fla
           [wanted.routes],
         )
         for (const message of it.layer2.flatMap(tablesAfter).slice(tables)) {
-          told++
+          updates++
           assert.ok(message.entries.some(({ ip }) => ip === "192.0.2.9"))
         }
         for (const peers of it.bgp.flatMap(peersAfter).slice(routes)) {
@@ -181,6 +181,6 @@ test("the threads converge after any crashes, and an unchanged Service never fla
     ),
     { numRuns: 200 },
   )
-  t.log(`${told} tables`)
-  t.true(told > 500, "the property saw tables")
+  t.log(`${updates} tables`)
+  t.true(updates > 500, "the property saw tables")
 })

@@ -15,7 +15,7 @@ interface Machine {
   system: System
   members: readonly Member[]
   /** Every state that it ever told of another, in order. */
-  readonly told: string[]
+  readonly notifications: string[]
 }
 
 type OwnerMessage = Members | { readonly kind: "started"; readonly gossip: ActorRef<GossipMessage> }
@@ -45,7 +45,8 @@ function owner(machine: Machine, peers: readonly string[]): Actor<null, null, Ow
         context.send(message.gossip, { kind: "peers", addresses: peers })
       } else {
         for (const { name, state: is } of message.members)
-          if (machine.members.find((member) => member.name === name)?.state !== is) machine.told.push(`${name} ${is}`)
+          if (machine.members.find((member) => member.name === name)?.state !== is)
+            machine.notifications.push(`${name} ${is}`)
         machine.members = message.members
       }
       return state
@@ -77,7 +78,7 @@ function ring(seed: number, size: number, loss = 0): Ring {
     })
   }
   for (let i = 0; i < size; i++)
-    machines.push({ name: `m${i}`, address: `10.0.0.${i + 1}`, members: [], told: [] } as unknown as Machine)
+    machines.push({ name: `m${i}`, address: `10.0.0.${i + 1}`, members: [], notifications: [] } as unknown as Machine)
   for (const machine of machines) boot(machine)
   const at = (index: number): Machine => {
     const machine = machines[index]
@@ -91,8 +92,8 @@ function ring(seed: number, size: number, loss = 0): Ring {
 
 const stateOf = ({ members }: Machine, name: string) => members.find((member) => member.name === name)?.state
 const deaths = (machines: readonly Machine[]) =>
-  machines.flatMap(({ name, told }) =>
-    told.filter((what) => / (dead|left)$/.test(what)).map((what) => `${name}: ${what}`),
+  machines.flatMap(({ name, notifications }) =>
+    notifications.filter((what) => / (dead|left)$/.test(what)).map((what) => `${name}: ${what}`),
   )
 
 for (const seed of [1, 2, 3]) {

@@ -9,11 +9,11 @@ const seeds = [1, 2, 3]
 /** A claim is made after two seconds. */
 const claimedMs = 4000
 
-async function bySeed(options: Options, story: (it: Cluster, seed: number) => Promise<void>): Promise<void> {
+async function bySeed(options: Options, body: (it: Cluster, seed: number) => Promise<void>): Promise<void> {
   for (const seed of seeds) {
     const it = cluster(seed, options)
     await it.settled()
-    await story(it, seed)
+    await body(it, seed)
   }
 }
 

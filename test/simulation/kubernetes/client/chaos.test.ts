@@ -6,17 +6,17 @@ import { Reflector } from "../../../../kubernetes/client/reflector.ts"
 import { connectTo, fakeApi, accelerated, status, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const all = services.path
-const deed = fc.constantFrom(
+const action = fc.constantFrom(
   ..."put put put remove again reset end garbage compact list-fails watch-fails watch-expires cut wait".split(" "),
 )
 
 test("the cache converges despite failures, and each object's events arrive in order", async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(deed, fc.nat(5)), { minLength: 10, maxLength: 60 }), async (deeds) => {
+    fc.asyncProperty(fc.array(fc.tuple(action, fc.nat(5)), { minLength: 10, maxLength: 60 }), async (actions) => {
       const api = await fakeApi()
       const time = accelerated(500)
       const cluster = await connectTo(api, { time })
-      const told = new Map<string, string>()
+      const delivered = new Map<string, string>()
       const wrong: string[] = []
       const reflector = new Reflector<string>({
         cluster,
@@ -25,12 +25,12 @@ test("the cache converges despite failures, and each object's events arrive in o
         keep: (object) => ["uid", "colour"].map((name) => textOf(objectAt(object, "metadata")[name])).join(),
         on: {
           changed(key, value) {
-            const before = told.get(key)
+            const before = delivered.get(key)
             if (value === undefined && before === undefined) wrong.push(`${key} went without having come`)
             if (value !== undefined && before !== undefined && before.split(",")[0] !== value.split(",")[0])
               wrong.push(`${key} became another object without going first`)
-            if (value === undefined) told.delete(key)
-            else told.set(key, value)
+            if (value === undefined) delivered.delete(key)
+            else delivered.set(key, value)
           },
           listed() {},
           connected() {},
@@ -41,7 +41,7 @@ test("the cache converges despite failures, and each object's events arrive in o
       })
 
       let count = 0
-      for (const [what, n] of deeds) {
+      for (const [what, n] of actions) {
         const name = `s${n}`
         const uid = api.objects(all).find(({ metadata }) => metadata.name === name)?.metadata["uid"] ?? `uid-${++count}`
         const object = { metadata: { name, namespace: "shop", uid, colour: `${++count}` } }
@@ -74,13 +74,13 @@ test("the cache converges despite failures, and each object's events arrive in o
           .sort()
           .join(" ")
       const copy = () =>
-        [...told]
+        [...delivered]
           .map(([key, value]) => `${key}=${value}`)
           .sort()
           .join(" ")
       await until(
         () => api.watches() > 0 && copy() === store(),
-        `the same on both sides after ${JSON.stringify(deeds)}`,
+        `the same on both sides after ${JSON.stringify(actions)}`,
       )
       t.deepEqual(wrong, [])
       await reflector.stop()

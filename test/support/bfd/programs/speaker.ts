@@ -27,11 +27,11 @@ interface State {
   readonly sessions: readonly DesiredBfdSession[] | undefined
 }
 
-const tell = (line: Readonly<Record<string, unknown>>): void => {
+const print = (line: Readonly<Record<string, unknown>>): void => {
   process.stdout.write(`${JSON.stringify(line)}\n`)
 }
 const logged = (level: string) => (msg: string, fields?: Readonly<Record<string, unknown>>) =>
-  tell({ ...fields, level, msg })
+  print({ ...fields, level, msg })
 const log: Log = { debug: () => {}, info: logged("info"), warn: logged("warn"), error: logged("error") }
 
 const speaker: Actor<ThreadEntry<BfdCommand>, State, Message> = {
@@ -44,16 +44,16 @@ const speaker: Actor<ThreadEntry<BfdCommand>, State, Message> = {
     switch (message.kind) {
       case "sessions": {
         const next = { ...state, sessions: message.sessions }
-        tellSessions(next, context)
+        publishSessions(next, context)
         return next
       }
       case "up":
-        tell({ kind: "up" })
-        tellSessions(state, context)
+        print({ kind: "up" })
+        publishSessions(state, context)
         context.send(state.bfd, { kind: "subscribe", subscriber: context.self })
         return state
       case "bfd-report":
-        tell({ ...message })
+        print({ ...message })
         return state
       default:
         return message satisfies never
@@ -61,7 +61,7 @@ const speaker: Actor<ThreadEntry<BfdCommand>, State, Message> = {
   },
 }
 
-function tellSessions({ bfd, sessions }: State, context: Context<Message>): void {
+function publishSessions({ bfd, sessions }: State, context: Context<Message>): void {
   if (sessions !== undefined) context.send(bfd, { kind: "sessions", sessions })
 }
 
@@ -79,23 +79,23 @@ async function perform(command: SpeakerCommand): Promise<void> {
     case "sessions":
       return system.send(refTo<Message>("/speaker"), command)
     case "kill":
-      return tell({ kind: "killed", there: await system.kill(command.path) })
+      return print({ kind: "killed", there: await system.kill(command.path) })
     case "shutdown": {
       const make = (replyTo: ActorRef<{ readonly kind: "shut-down" }>): BfdCommand => ({ kind: "shutdown", replyTo })
       const answer = await system.ask(refTo<BfdCommand>("/speaker/bfd"), make, 10_000)
-      return tell({ kind: "shut-down", ok: answer.ok })
+      return print({ kind: "shut-down", ok: answer.ok })
     }
     case "snapshot":
-      return tell({
+      return print({
         kind: "snapshot",
         tree: await system.snapshot(),
         descriptors: readdirSync("/proc/self/fd").length,
       })
     case "block": {
       const endMs = performance.now() + command.ms
-      tell({ kind: "blocked" })
+      print({ kind: "blocked" })
       while (performance.now() < endMs);
-      return tell({ kind: "unblocked" })
+      return print({ kind: "unblocked" })
     }
     default:
       return command satisfies never
@@ -104,7 +104,7 @@ async function perform(command: SpeakerCommand): Promise<void> {
 
 async function stop(): Promise<void> {
   await system.stop()
-  tell({ kind: "stopped" })
+  print({ kind: "stopped" })
 }
 
 createInterface({ input: process.stdin })

@@ -34,14 +34,14 @@ export async function startFrrK8s(
   for (const object of objects) await apply(kubeconfig, object)
 
   const children: ChildProcess[] = []
-  let said = ""
+  let output = ""
   const start = (program: string, ...args: readonly string[]): void => {
     const places = [path.join(import.meta.dirname, "places.sh"), site.shared, site.frrDirectory]
     const env = { PATH: process.env["PATH"], KUBECONFIG: kubeconfig }
     const child = spawn("unshare", ["--mount", ...places, path.join(directory, program), ...args], { env })
     for (const stream of [child.stdout, child.stderr])
       stream.on("data", (data: Buffer) => {
-        said = `${said}${data.toString()}`.slice(-10_000)
+        output = `${output}${data.toString()}`.slice(-10_000)
       })
     children.push(child)
   }
@@ -53,7 +53,7 @@ export async function startFrrK8s(
   start("frr-k8s-controller", ...where, ...ports, ...(speed === "quick" ? ["--bgp-debounce-timeout=100"] : []))
   start("status", ...where, ...(speed === "quick" ? ["--poll-interval=1s"] : []))
   return {
-    output: () => said,
+    output: () => output,
     async stop() {
       for (const child of children) child.kill("SIGTERM")
       await until("all programs end", () => children.every((one) => one.exitCode !== null || one.signalCode !== null))

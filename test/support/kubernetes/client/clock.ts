@@ -14,10 +14,10 @@ export function clock() {
       return () => void timers.delete(timer)
     },
   }
-  const turn = () => new Promise((resolve) => setImmediate(resolve))
+  const nextIteration = () => new Promise((resolve) => setImmediate(resolve))
   return {
     time,
-    turn,
+    turn: nextIteration,
     pass: async (ms: number) => {
       for (const endMs = nowMs + ms; nowMs < endMs; nowMs = Math.min(nowMs + 50, endMs)) {
         for (const timer of timers)
@@ -25,7 +25,7 @@ export function clock() {
             timers.delete(timer)
             timer.run()
           }
-        await turn()
+        await nextIteration()
       }
     },
   }

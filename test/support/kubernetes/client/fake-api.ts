@@ -152,13 +152,13 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
     objects.set(object.metadata.name, stamped)
     return stamped
   }
-  const say = (collection: string, text: string) => {
+  const writeRaw = (collection: string, text: string) => {
     for (const watch of watches) if (watch.collection === collection) watch.response.write(text)
   }
   const event = (collection: string, type: string, object: unknown) => {
     const text = `${JSON.stringify({ type, object })}\n`
     history.push({ collection, version, text })
-    say(collection, text)
+    writeRaw(collection, text)
   }
 
   return {
@@ -192,7 +192,7 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
       event(collection, "DELETED", { ...object, metadata })
     },
     intercept: (matches, answer) => void rules.push({ matches, answer }),
-    writeRaw: say,
+    writeRaw,
     endWatches(collection, how) {
       for (const watch of watches) {
         if (watch.collection !== collection) continue
@@ -272,9 +272,9 @@ export function memoryLog(): Log & { readonly lines: string[] } {
  * Waits for the condition.
  * @throws after 30 s, with the description `hoped`.
  */
-export async function until(holds: () => boolean, hoped: string): Promise<void> {
+export async function until(holds: () => boolean, description: string): Promise<void> {
   for (const deadline = performance.now() + 30_000; !holds(); ) {
-    if (performance.now() > deadline) throw new Error(`still not: ${hoped}`)
+    if (performance.now() > deadline) throw new Error(`still not: ${description}`)
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
 }

@@ -80,7 +80,7 @@ test("a Service with a sharing key takes the first usable address, shared or not
 // Pool eligibility, on request and for automatic assignment.
 
 const red = [{ name: "ns", labels: { team: "red" } }]
-for (const [what, serviceAllocation, facts, asked, automatic] of [
+for (const [what, serviceAllocation, facts, requested, automatic] of [
   ["absent", undefined, {}, true, "open"],
   ["empty: preferred for every Service", {}, {}, true, "pinned"],
   ["a priority alone: the same", { priority: 5 }, {}, true, "pinned"],
@@ -138,7 +138,7 @@ for (const [what, serviceAllocation, facts, asked, automatic] of [
       service("ns/web", { ...facts, ...requests }),
       new AllocationTable(poolsWith({ p: spec }, red)),
     )
-    t.is(named.decision.state, asked ? "assigned" : "waiting")
+    t.is(named.decision.state, requested ? "assigned" : "waiting")
     // An unrestricted pool that sorts first by name.
     const pools = poolsWith({ a: ["10.0.0.0/24"], p: spec }, red)
     const chosen = decideAllocation(service("ns/web", facts), new AllocationTable(pools)).decision

@@ -116,7 +116,7 @@ test("an empty profile means FRR's defaults", (t) => {
   })
 })
 
-const faults: readonly (readonly [desired: Partial<DesiredBfdSession>, error: RegExp])[] = [
+const invalidCases: readonly (readonly [desired: Partial<DesiredBfdSession>, error: RegExp])[] = [
   [{ peer: "router" }, /"router" is not an IP address/],
   [{ peer: "fe80::1" }, /link-local BFD peer fe80::1 needs an interface/],
   [{ local: "2001:db8::1" }, /local address "2001:db8::1" .* is not an address in the family/],
@@ -124,7 +124,7 @@ const faults: readonly (readonly [desired: Partial<DesiredBfdSession>, error: Re
   [{ profile: { detectMultiplier: 1 } }, /detectMultiplier 1 .* between 2 and 255/],
   [{ profile: { minimumTtl: 255 } }, /minimumTtl 255 .* between 1 and 254/],
 ]
-for (const [desired, error] of faults) {
+for (const [desired, error] of invalidCases) {
   test(`invalid settings are rejected: ${JSON.stringify(desired)}`, (t) => {
     const plan = resolveBfdSession({ ...one, ...desired })
     t.false(plan.ok)

@@ -12,15 +12,15 @@ import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 
 /** The part of the speaker that talks to an FRR beside it. The test plays FRR and the reloader. */
-function beside(t: ExecutionContext) {
+function setUp(t: ExecutionContext) {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   t.teardown(() => rmSync(directory, { recursive: true }))
   const files = reloaderFiles(directory)
   const { time, pass } = clock()
   const log = memoryLog()
   const frr: { answer: Result<string, string> } = { answer: err("no such file") }
-  const ask = async () => frr.answer
-  const host = frrFilesHost({ files, hostname: "node-a", logLevel: "error", debounceMs: 100, ask, log, time })
+  const query = async () => frr.answer
+  const host = frrFilesHost({ files, hostname: "node-a", logLevel: "error", debounceMs: 100, ask: query, log, time })
   t.teardown(() => host.stop())
   let seen: FrrStatus | undefined
   host.follow((one) => {
@@ -32,7 +32,7 @@ function beside(t: ExecutionContext) {
 }
 
 test("a missing reloader or a stale PID is logged once and retried, without sending a signal", async (t) => {
-  const { files, log, pass, seen } = beside(t)
+  const { files, log, pass, seen } = setUp(t)
   await pass(200)
   t.true(readFileSync(files.configuration, "utf8").includes("router bgp 64512"))
   t.regex(seen()?.problem ?? "", /^the FRR reloader is not running: /)
@@ -51,7 +51,7 @@ test("a missing reloader or a stale PID is logged once and retried, without send
 })
 
 test("an unreadable status is logged as an error and changes nothing", async (t) => {
-  const { files, log, pass, seen } = beside(t)
+  const { files, log, pass, seen } = setUp(t)
   await pass(200)
   const before = seen()?.problem
   writeFileSync(files.status, "yesterday\0 perhaps")
@@ -61,7 +61,7 @@ test("an unreadable status is logged as an error and changes nothing", async (t)
 })
 
 test("the speaker handles an FRR that is down, responds with garbage, and recovers", async (t) => {
-  const { frr, log, pass, seen } = beside(t)
+  const { frr, log, pass, seen } = setUp(t)
   const session = () => seen()?.sessions.get("192.0.2.254")
   await pass(10_000)
   t.deepEqual(session(), { state: "idle", lastError: "cannot read the session state from FRR: no such file" })

@@ -72,9 +72,9 @@ interface Change {
 }
 
 /** Returns the backend's input for a peer and an advertisement with that change. */
-type Told = (change: Change) => Promise<unknown>
+type Observer = (change: Change) => Promise<unknown>
 
-async function toldBy(it: Awaited<ReturnType<typeof speaker>>, read: () => unknown): Promise<Told> {
+async function observe(it: Awaited<ReturnType<typeof speaker>>, read: () => unknown): Promise<Observer> {
   const pools = [poolNamed("first", { addresses: ["192.0.2.0/24", "fd00:2::/64"] })]
   const bfdProfiles = [{ name: "quick", labels: {}, spec: { receiveInterval: 100 } }]
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
@@ -93,19 +93,19 @@ async function toldBy(it: Awaited<ReturnType<typeof speaker>>, read: () => unkno
 
 test("docs/bgp.md lists the fields that each backend supports", async (t) => {
   const native = await speaker({ gossip: "off" })
-  const beside = await speakerWithFrr({ mode: "frr", secrets: "read-here" })
+  const frrSpeaker = await speakerWithFrr({ mode: "frr", secrets: "read-here" })
   const frrK8s = await speakerWithFrr({ mode: "frr-k8s", secrets: "read-there" })
-  t.teardown(() => Promise.all([native, beside, frrK8s].map(({ system }) => system.stop())))
+  t.teardown(() => Promise.all([native, frrSpeaker, frrK8s].map(({ system }) => system.stop())))
   const nothing = { routers: [], bfdProfiles: [] }
   const options = { hostname: "node", logLevel: "error" }
-  const told: readonly Told[] = [
-    await toldBy(native, () => [native.peers(), native.watched()]),
-    await toldBy(beside, () => renderFrrConf(beside.frrHost.desired.at(-1) ?? nothing, options)),
-    await toldBy(frrK8s, () => frrConfigurationSpec(frrK8s.frrHost.desired.at(-1) ?? nothing, "node")),
+  const observers: readonly Observer[] = [
+    await observe(native, () => [native.peers(), native.watched()]),
+    await observe(frrSpeaker, () => renderFrrConf(frrSpeaker.frrHost.desired.at(-1) ?? nothing, options)),
+    await observe(frrK8s, () => frrConfigurationSpec(frrK8s.frrHost.desired.at(-1) ?? nothing, "node")),
   ]
 
-  const cellOf = async (tell: Told, without: Change, change: Change): Promise<string> => {
-    const [before, after] = [await tell(without), await tell(change)]
+  const cellOf = async (observer: Observer, without: Change, change: Change): Promise<string> => {
+    const [before, after] = [await observer(without), await observer(change)]
     if (isDeepStrictEqual(before, after)) return "–"
     // A security setting must never be dropped silently.
     return change.annotations && !JSON.stringify(after).includes("10.0.0.254") ? "no session" : "yes"
@@ -113,13 +113,13 @@ test("docs/bgp.md lists the fields that each backend supports", async (t) => {
   const rows: string[] = []
   const row = async (kind: string, field: string, change: Change, without: Change = {}) => {
     const cells: string[] = []
-    for (const tell of told) cells.push(await cellOf(tell, without, change))
+    for (const observer of observers) cells.push(await cellOf(observer, without, change))
     rows.push(`| ${[kind, `\`${field}\``, ...cells].join(" | ")} |`)
   }
   for (const [field, change] of Object.entries(peerFields)) {
     // This one counts beside another.
-    const beside = field === "ebgpMultiHop" ? { peer: peerFields.bfdProfile } : {}
-    await row("BGPPeer", field, { peer: change }, beside)
+    const frrSpeaker = field === "ebgpMultiHop" ? { peer: peerFields.bfdProfile } : {}
+    await row("BGPPeer", field, { peer: change }, frrSpeaker)
   }
   const both = { peer: { dualStackAddressFamily: true } }
   for (const [field, advertisement] of Object.entries(advertisementFields))

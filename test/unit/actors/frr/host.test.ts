@@ -20,7 +20,7 @@ async function frrK8s(t: ExecutionContext, { installed = true } = {}) {
       await send(server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", one, "application/json")
   }
   if (installed) await install()
-  const begin = async () => {
+  const start = async () => {
     const { api, cluster } = await client()
     const host = api.frrK8s({ namespace: ours, nodeName: "node-a" })
     const seen: FrrStatus[] = []
@@ -31,12 +31,12 @@ async function frrK8s(t: ExecutionContext, { installed = true } = {}) {
     server.objects.list(group, "FRRConfiguration", ours).find((one) => one.metadata.name === name)
   const asns = () =>
     find() && (objectAt(find(), "spec", "bgp")["routers"] as { asn: number }[] | undefined)?.map(({ asn }) => asn)
-  return { ...cluster, install, begin, find, asns }
+  return { ...cluster, install, start, find, asns }
 }
 
 test("the FRRConfiguration is written once per burst, not rewritten if unchanged, and restored if edited or deleted", async (t) => {
-  const { begin, find, asns, server } = await frrK8s(t)
-  const { host, cluster } = await begin()
+  const { start, find, asns, server } = await frrK8s(t)
+  const { host, cluster } = await start()
   for (let asn = 64512; asn <= 64600; asn++) host.desire(configurationOf(withSession(exampleRouter, { myASN: asn })))
   host.desire(configurationOf(exampleRouter))
   await until(() => asns()?.[0] === 64512, "written")
@@ -60,26 +60,26 @@ test("the FRRConfiguration is written once per burst, not rewritten if unchanged
 })
 
 test("the FRRConfiguration survives a restart, and a stale one is deleted if the node has no peer", async (t) => {
-  const { begin, find } = await frrK8s(t)
-  const before = await begin()
+  const { start, find } = await frrK8s(t)
+  const before = await start()
   before.host.desire(configurationOf(exampleRouter))
   await until(() => find() !== undefined, "written")
   const { uid, resourceVersion } = find()?.metadata ?? {}
-  const after = await begin()
+  const after = await start()
   after.host.desire(configurationOf(exampleRouter))
   await until(() => after.cluster.counters().some(({ resource }) => resource === "frrnodestates"), "looked at")
   t.like(find()?.metadata, { uid, resourceVersion })
   await before.api.stop()
   await after.api.stop()
-  const third = await begin()
+  const third = await start()
   third.host.desire(undefined)
   await until(() => find() === undefined, "gone")
   t.pass()
 })
 
 test("without frr-k8s, an error is reported only if there is a peer, and the object is written once frr-k8s is installed", async (t) => {
-  const { begin, install, find, log } = await frrK8s(t, { installed: false })
-  const { host, seen, cluster } = await begin()
+  const { start, install, find, log } = await frrK8s(t, { installed: false })
+  const { host, seen, cluster } = await start()
   host.desire(undefined)
   await until(() => cluster.counters().some(({ resource }) => resource === "frrconfigurations"), "asked")
   t.deepEqual(
@@ -98,8 +98,8 @@ test("without frr-k8s, an error is reported only if there is a peer, and the obj
 })
 
 test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConfigurations are named", async (t) => {
-  const { begin, server } = await frrK8s(t)
-  const { host, seen } = await begin()
+  const { start, server } = await frrK8s(t)
+  const { host, seen } = await start()
   host.desire(configurationOf(exampleRouter))
   const state = (name: string, node: string, status: object) =>
     server.objects.put({

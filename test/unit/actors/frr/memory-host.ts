@@ -17,7 +17,7 @@ export function memoryHost() {
   return {
     host,
     desired,
-    say(seen: Partial<FrrStatus>): void {
+    report(seen: Partial<FrrStatus>): void {
       last = { sessions: new Map(), announced: new Set(), ...seen }
       for (const listener of listeners) listener(last)
     },

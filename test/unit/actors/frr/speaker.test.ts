@@ -40,7 +40,7 @@ test("FRR's session loss and recovery appear in status, objects and metrics", as
   await it.pass(200)
   const sessions = async () => (await it.status()).sessions
   t.like((await sessions())[0], { name: "router", state: "idle", prefixesWanted: 1, prefixesSent: 0 })
-  it.frrHost.say({
+  it.frrHost.report({
     sessions: new Map([["10.0.0.254", { state: "established", bfd: "up" }]]),
     announced: new Set(["192.0.2.1/32"]),
   })
@@ -48,7 +48,7 @@ test("FRR's session loss and recovery appear in status, objects and metrics", as
   t.like((await sessions())[0], { state: "established", prefixesSent: 1, ups: 1, downs: 0, bfd: "up" })
   t.is(it.cluster.sessionStateSets.at(-1)?.sessions.get("router")?.bgpStatus, "Established")
   t.deepEqual([...(it.cluster.serviceStatuses.get("bgp charlie")?.services ?? [])], [["default/web", ["router"]]])
-  it.frrHost.say({ sessions: new Map([["10.0.0.254", { state: "active" }]]) })
+  it.frrHost.report({ sessions: new Map([["10.0.0.254", { state: "active" }]]) })
   await it.pass(2_000)
   t.like((await sessions())[0], { state: "active", prefixesSent: 0, ups: 1, downs: 1 })
   t.deepEqual([it.logged("BGP session established").length, it.logged("BGP session down").length], [1, 1])
@@ -57,9 +57,9 @@ test("FRR's session loss and recovery appear in status, objects and metrics", as
 test("a rejected configuration is reported once in log, Event and condition, without the password", async (t) => {
   const it = await started(t, { mode: "frr-k8s", secrets: "read-here" })
   await it.change((cluster) => cluster.configure({ peers: [peerNamed("router", { ...router, password: "hunter2" })] }))
-  it.frrHost.say({ problem: "multiple passwords: hunter2" })
+  it.frrHost.report({ problem: "multiple passwords: hunter2" })
   await it.pass(1_000)
-  it.frrHost.say({ problem: "multiple passwords: hunter2", announced: new Set(["192.0.2.9/32"]) })
+  it.frrHost.report({ problem: "multiple passwords: hunter2", announced: new Set(["192.0.2.9/32"]) })
   await it.pass(1_000)
   const problem = "multiple passwords: <redacted>"
   t.deepEqual(it.logged("FRR did not apply the configuration"), [
@@ -75,7 +75,7 @@ test("a rejected configuration is reported once in log, Event and condition, wit
     reason: "ConfigurationError",
     message: `configuration error: ${problem}`,
   })
-  it.frrHost.say({})
+  it.frrHost.report({})
   await it.pass(1_000)
   t.is(condition()?.status, "True")
 })
@@ -128,6 +128,6 @@ test("after any actor crashes, FRR gets the same complete configuration again", 
   for (const path of ["/speaker/bgp", "/speaker/peers", "/speaker/announcer"]) await it.kill(path)
   await it.pass(5_000)
   t.true(it.frrHost.desired.length > from)
-  for (const told of it.frrHost.desired.slice(from)) t.deepEqual(told, it.frrHost.desired[from - 1])
+  for (const configured of it.frrHost.desired.slice(from)) t.deepEqual(configured, it.frrHost.desired[from - 1])
   t.deepEqual(it.neighbours(), before)
 })

@@ -2,7 +2,7 @@ import test from "ava"
 import { EntryList } from "../../../../actors/history/entry-list.ts"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 
-const begun = (atMs: number, service: string, ip: string): HistoryEntry => ({
+const announcementStart = (atMs: number, service: string, ip: string): HistoryEntry => ({
   atMs,
   what: "announcement-begun",
   service,
@@ -22,8 +22,8 @@ const times = (lines: readonly string[]) => lines.map((line) => (JSON.parse(line
 
 test("a full list drops the oldest entries but keeps ongoing announcements", (t) => {
   const list = new EntryList(10, "a")
-  list.add(begun(1, "default/web", "192.0.2.1"))
-  list.add(begun(2, "default/shop", "192.0.2.2"))
+  list.add(announcementStart(1, "default/web", "192.0.2.1"))
+  list.add(announcementStart(2, "default/shop", "192.0.2.2"))
   list.add(ended(3, "default/shop", "192.0.2.2"))
   for (let atMs = 4; atMs <= 30; atMs++) list.add(taken(atMs))
   t.is(list.counts.entries, 10)
@@ -38,10 +38,10 @@ test("facts of deleted Services are dropped even without a final decision", (t) 
   const fact = (atMs: number, service: string, endpoints: number) =>
     list.add({ atMs, what: "fact", about: `service ${service}`, is: { endpoints } })
   fact(1, "default/web", 1)
-  list.add(begun(1, "default/web", "192.0.2.1"))
+  list.add(announcementStart(1, "default/web", "192.0.2.1"))
   for (let i = 2; i <= 1000; i++) {
     fact(i, `default/job-${i}`, 1)
-    list.add(begun(i, `default/job-${i}`, "192.0.2.2"))
+    list.add(announcementStart(i, `default/job-${i}`, "192.0.2.2"))
     // The last endpoint is deleted first, so the Service is no longer announced when it is deleted.
     fact(i, `default/job-${i}`, 0)
     list.add(ended(i, `default/job-${i}`, "192.0.2.2"))
@@ -53,15 +53,15 @@ test("facts of deleted Services are dropped even without a final decision", (t) 
 
 test("repeated entries are dropped after an actor restart, but recorded after a process restart", (t) => {
   const list = new EntryList(10, "a")
-  t.truthy(list.add(begun(1, "default/web", "192.0.2.1")))
-  t.falsy(list.add(begun(2, "default/web", "192.0.2.1")))
-  t.truthy(list.add(begun(3, "default/web", "192.0.2.7")), "another address is news")
+  t.truthy(list.add(announcementStart(1, "default/web", "192.0.2.1")))
+  t.falsy(list.add(announcementStart(2, "default/web", "192.0.2.1")))
+  t.truthy(list.add(announcementStart(3, "default/web", "192.0.2.7")), "another address is news")
   const refused = (atMs: number, reasons: string): HistoryEntry => ({ atMs, what: "configuration-refused", reasons })
   t.truthy(list.add(refused(4, "pool a overlaps")))
   t.falsy(list.add(refused(4, "pool a overlaps")))
   t.truthy(list.add(refused(4, "pool b overlaps")), "another reason, too")
   list.add({ atMs: 4, what: "started", version: "1" })
-  t.truthy(list.add(begun(5, "default/web", "192.0.2.7")))
+  t.truthy(list.add(announcementStart(5, "default/web", "192.0.2.7")))
 })
 
 test("a cursor stays valid across a process restart", (t) => {
@@ -80,7 +80,7 @@ test("a cursor stays valid across a process restart", (t) => {
 
 test("a Service matches with or without its namespace, and an address only in full", (t) => {
   const list = new EntryList(10, "a")
-  list.add(begun(1, "default/web", "192.0.2.10"))
+  list.add(announcementStart(1, "default/web", "192.0.2.10"))
   const found = (name: string) => list.read({ about: [name] }).lines.length
   t.deepEqual(["default/web", "web", "192.0.2.10"].map(found), [1, 1, 1])
   t.deepEqual(["eb", "192.0.2.1", "layer2", "default"].map(found), [0, 0, 0, 0])

@@ -38,13 +38,13 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
     config: { maxEntries, files },
     mailbox: historyMailbox,
   })
-  const ask = async <R>(make: (replyTo: ActorRef<R>) => HistoryCommand): Promise<R> => {
+  const query = async <R>(make: (replyTo: ActorRef<R>) => HistoryCommand): Promise<R> => {
     const reply = await system.ask<HistoryCommand, R>(historyRef, make, answerWithinMs)
     if (!reply.ok) throw new Error(JSON.stringify(reply.error))
     return reply.value
   }
   const read = (waitMs = 0, after?: string) =>
-    ask<HistoryPage>((replyTo) => ({
+    query<HistoryPage>((replyTo) => ({
       kind: "read",
       query: { about: [], ...(after !== undefined && { after }) },
       waitMs,
@@ -54,24 +54,24 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
     system,
     record: (entry: HistoryEntry) => system.send(historyRef, { kind: "entry", entry }),
     read,
-    counts: () => ask<HistoryMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
+    counts: () => query<HistoryMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
     entries: async () => (await read()).lines.map((line) => JSON.parse(line) as HistoryEntry),
     /** Shuts down gracefully. */
     async end() {
-      await ask<"written">((replyTo) => ({ kind: "stopping", atMs: 900, replyTo }))
+      await query<"written">((replyTo) => ({ kind: "stopping", atMs: 900, replyTo }))
       await system.stop()
     },
   }
 }
 
 const taken = (atMs: number): HistoryEntry => ({ atMs, what: "taken-over", ips: ["192.0.2.1"], from: "alpha" })
-const given: HistoryEntry = { atMs: 1, what: "address-given", service: "default/web", ips: ["192.0.2.1"] }
+const assigned: HistoryEntry = { atMs: 1, what: "address-given", service: "default/web", ips: ["192.0.2.1"] }
 const kinds = (entries: readonly HistoryEntry[]) => entries.map(({ what }) => what)
 
 test("a restarted process loads its history, even with a truncated last line", async (t) => {
   const file = `${directory(t)}/new/speaker.jsonl`
   const first = startProcess(t, file)
-  first.record(given)
+  first.record(assigned)
   first.record(taken(2))
   await first.end()
   fs.appendFileSync(file, '{"atMs":3,"what":"taken-ov')
@@ -87,7 +87,7 @@ test.serial("files are rotated, and the newest contains the active entries", asy
   const folder = directory(t)
   const file = `${folder}/speaker.jsonl`
   const first = startProcess(t, file, 100)
-  first.record(given)
+  first.record(assigned)
   for (let atMs = 2; atMs < 5000; atMs++) first.record(taken(atMs))
   await first.end()
   const bytes = fs.readdirSync(folder).map((name) => fs.statSync(`${folder}/${name}`).size)
@@ -98,7 +98,7 @@ test.serial("files are rotated, and the newest contains the active entries", asy
   )
 
   const entries = await startProcess(t, file, 100).entries()
-  t.deepEqual(entries[0], given)
+  t.deepEqual(entries[0], assigned)
   t.true(entries.length > 90 && entries.length <= 102, `${entries.length}`)
 })
 
@@ -132,7 +132,7 @@ test.serial("files stay small with many Services, and the newest contains their 
 test("repeated restarts in a large cluster lose neither active nor recent entries", async (t) => {
   const file = `${directory(t)}/controller.jsonl`
   const first = startProcess(t, file, 100)
-  for (let i = 0; i < 3000; i++) first.record({ ...given, service: `default/web-${i}` })
+  for (let i = 0; i < 3000; i++) first.record({ ...assigned, service: `default/web-${i}` })
   first.record(taken(2))
   await first.end()
   for (let atMs = 1000; atMs < 1003; atMs++) {
@@ -159,11 +159,11 @@ test("the history works in memory if its directory is not writable", async (t) =
   const file = directory(t)
   const only = startProcess(t, `${file}/speaker.jsonl`)
   fs.mkdirSync(`${file}/speaker.jsonl`)
-  only.record(given)
+  only.record(assigned)
   t.true((await only.entries()).some(({ what }) => what === "address-given"))
   await only.end().catch(() => undefined)
   const other = startProcess(t, "/proc/no-such-place/speaker.jsonl")
-  other.record(given)
+  other.record(assigned)
   await until("the loss to be counted", answerWithinMs, async () =>
     (await other.counts()).lost === 1 ? true : undefined,
   )
@@ -176,7 +176,7 @@ test("a long poll returns when an entry is added, and not before", async (t) => 
   const began = performance.now()
   const waitMs = 30_000
   const waiting = one.read(waitMs, next)
-  setTimeout(() => one.record(given), 100)
+  setTimeout(() => one.record(assigned), 100)
   const { lines } = await waiting
   t.is(lines.length, 1)
   const tookMs = performance.now() - began
@@ -185,7 +185,7 @@ test("a long poll returns when an entry is added, and not before", async (t) => 
 
 test("the history recovers from its file after repeated crashes", async (t) => {
   const one = startProcess(t, `${directory(t)}/speaker.jsonl`)
-  one.record(given)
+  one.record(assigned)
   for (let i = 0; i < 3; i++) {
     await one.entries()
     t.true(await one.system.kill("/history/entries"))

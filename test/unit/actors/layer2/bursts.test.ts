@@ -9,71 +9,71 @@ const [a, b] = [ip("192.0.2.1"), ip("192.0.2.2")]
 const set = (...ips: readonly Ip[]): ReadonlySet<Ip> => new Set(ips)
 
 /** When each address was announced, in virtual time. */
-function play(bursts: Bursts, fromMs: number, untilMs: number, repeatMs?: number): [string[], Bursts] {
-  const said: string[] = []
+function run(bursts: Bursts, fromMs: number, untilMs: number, repeatMs?: number): [string[], Bursts] {
+  const sent: string[] = []
   let [now, rest] = [fromMs, bursts]
   for (;;) {
     const waitMs = nextInMs(rest, now)
-    if (waitMs === undefined || now + waitMs > untilMs) return [said, rest]
+    if (waitMs === undefined || now + waitMs > untilMs) return [sent, rest]
     now += waitMs
     const taken = takeDue(rest, now, repeatMs)
     rest = taken.bursts
-    for (const ip of taken.due) said.push(`${now} ${ip}`)
+    for (const ip of taken.due) sent.push(`${now} ${ip}`)
   }
 }
 
 test("a new address is announced five times, 1.1 seconds apart", (t) => {
-  const [said, rest] = play(updateBursts(new Map(), set(), set(a), 1000), 1000, 60_000)
-  t.deepEqual(said, [`1000 ${a}`, `2100 ${a}`, `3200 ${a}`, `4300 ${a}`, `5400 ${a}`])
+  const [sent, rest] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 60_000)
+  t.deepEqual(sent, [`1000 ${a}`, `2100 ${a}`, `3200 ${a}`, `4300 ${a}`, `5400 ${a}`])
   t.is(rest.size, 0)
 })
 
 test("repeating an address does not restart its burst", (t) => {
-  const [, halfway] = play(updateBursts(new Map(), set(), set(a), 0), 0, 2500)
-  const [said, rest] = play(updateBursts(halfway, set(a), set(a), 2500), 2500, 60_000)
-  t.deepEqual(said, [`3300 ${a}`, `4400 ${a}`])
+  const [, halfway] = run(updateBursts(new Map(), set(), set(a), 0), 0, 2500)
+  const [sent, rest] = run(updateBursts(halfway, set(a), set(a), 2500), 2500, 60_000)
+  t.deepEqual(sent, [`3300 ${a}`, `4400 ${a}`])
   t.is(updateBursts(rest, set(a), set(a), 9000).size, 0)
 })
 
 test("a removed address is no longer announced, and starts a new burst when it returns", (t) => {
-  const [, running] = play(updateBursts(new Map(), set(), set(a, b), 0), 0, 1500)
+  const [, running] = run(updateBursts(new Map(), set(), set(a, b), 0), 0, 1500)
   const without = updateBursts(running, set(a, b), set(b), 1500)
-  t.deepEqual(play(without, 1500, 2300)[0], [`2200 ${b}`])
+  t.deepEqual(run(without, 1500, 2300)[0], [`2200 ${b}`])
   const back = updateBursts(without, set(b), set(a, b), 2000)
-  t.deepEqual(play(back, 2000, 2300)[0], [`2000 ${a}`, `2200 ${b}`])
+  t.deepEqual(run(back, 2000, 2300)[0], [`2000 ${a}`, `2200 ${b}`])
 })
 
 test("a thousand new addresses are announced in batches, five times each", (t) => {
   const many = new Set(Array.from({ length: 1000 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
   const bursts = updateBursts(new Map(), set(), many, 0)
   t.is(takeDue(bursts, 0).due.length, 64)
-  t.is(play(bursts, 0, 60_000)[0].length, 5000)
+  t.is(run(bursts, 0, 60_000)[0].length, 5000)
 })
 
 test("periodic announcements repeat until the address is removed", (t) => {
-  const [said, running] = play(updateBursts(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
-  t.deepEqual(said.slice(4), [`4400 ${a}`, `14400 ${a}`, `24400 ${a}`])
+  const [sent, running] = run(updateBursts(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
+  t.deepEqual(sent.slice(4), [`4400 ${a}`, `14400 ${a}`, `24400 ${a}`])
   t.is(updateBursts(running, set(a), set(), 30_000).size, 0)
 })
 
 test("a machine pause causes no flood of announcements afterwards", (t) => {
-  const [, bursts] = play(updateBursts(new Map(), set(), set(a), 0), 0, 0)
-  t.deepEqual(play(bursts, 30_000, 31_000)[0], [`30000 ${a}`])
+  const [, bursts] = run(updateBursts(new Map(), set(), set(a), 0), 0, 0)
+  t.deepEqual(run(bursts, 30_000, 31_000)[0], [`30000 ${a}`])
 })
 
 test("counts are taken once, and the next count triggers the callback", (t) => {
-  let begun = 0
-  const ledger = new FrameCounter(() => begun++)
+  let started = 0
+  const ledger = new FrameCounter(() => started++)
   t.is(ledger.take(), undefined)
   ledger.add("requestsReceived", a)
   ledger.add("requestsReceived", a)
   ledger.add("responsesSent", a)
-  t.is(begun, 1)
+  t.is(started, 1)
   const totals = new FrameTotals(new Map())
   totals.add(ledger.take() ?? noCounts)
   t.is(ledger.take(), undefined)
   ledger.add("responsesSent", a)
-  t.is(begun, 2)
+  t.is(started, 2)
   totals.add(ledger.take() ?? noCounts)
   t.deepEqual(totals.report("all"), {
     requestsReceived: { [a]: 2 },

@@ -24,7 +24,7 @@ interface Seen {
   readonly targetIp: string
 }
 
-interface Scene {
+interface Fixture {
   readonly sim: Simulator
   readonly log: ReturnType<typeof recordingLog>
   /** ARP that reached `b`. */
@@ -33,17 +33,17 @@ interface Scene {
   table(entries: readonly Layer2Entry[]): void
   /** `b` asks, and whether an answer came within a second. */
   answered(address?: string): Promise<boolean>
-  ask(address?: string): void
+  sendRequest(address?: string): void
   kill(path: string): Promise<boolean>
 }
 
-function scene(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})): Scene {
+function setUp(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})): Fixture {
   const sim = simulate(1)
   const card = (...addresses: readonly string[]) => ({ interfaces: [{ name: "eth0", segment: "lan", addresses }] })
   const plain = sim.environment("a", card("10.0.0.1", "fe80::1"))
   const environment: Environment = { ...plain, packets: { ...plain.packets, ...change(plain.packets) } }
   const log = recordingLog()
-  const reports: Scene["reports"] = []
+  const reports: Fixture["reports"] = []
   const parent: Actor<undefined, undefined, Layer2Report | Layer2Table> = {
     kind: "speaker",
     start(_, context) {
@@ -65,11 +65,11 @@ function scene(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})
   const system = startSystem({ name: "layer2", environment, log })
   system.spawn({ id: "speaker", actor: parent, config: undefined })
   const seen: Seen[] = []
-  const asker = listen(sim, seen)
-  const ask = (address = vip) => {
-    const sender = { senderMac: asker.mac, senderIp: ip("10.0.0.2"), targetMac: new Uint8Array(6) }
-    asker.socket.send(
-      arpFrame(broadcastMac, asker.mac, { operation: operations.request, ...sender, targetIp: ip(address) }),
+  const client = listen(sim, seen)
+  const sendRequest = (address = vip) => {
+    const sender = { senderMac: client.mac, senderIp: ip("10.0.0.2"), targetMac: new Uint8Array(6) }
+    client.socket.send(
+      arpFrame(broadcastMac, client.mac, { operation: operations.request, ...sender, targetIp: ip(address) }),
     )
   }
   return {
@@ -77,12 +77,12 @@ function scene(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})
     log,
     seen,
     reports,
-    ask,
+    sendRequest,
     table: (entries) => system.send(refTo<Layer2Command>("/speaker"), fullTable(entries)),
     kill: (path) => system.kill(path),
     async answered(address = vip) {
       const from = seen.length
-      ask(address)
+      sendRequest(address)
       await sim.runFor(1000)
       return seen.slice(from).some(({ senderIp, targetIp }) => senderIp === address && targetIp === "10.0.0.2")
     },
@@ -112,10 +112,10 @@ function listen(sim: Simulator, seen: Seen[]): { readonly socket: PacketSocket; 
   return { socket: opened.value, mac: eth0.mac }
 }
 
-const created = ({ log }: Scene) => log.lines.filter(({ message }) => message.startsWith("created")).length
+const created = ({ log }: Fixture) => log.lines.filter(({ message }) => message.startsWith("created")).length
 
 test("announcements come at 0, 1.1, 2.2, 3.3 and 4.4 seconds, a request and a reply each", async (t) => {
-  const s = scene()
+  const s = setUp()
   s.table(everywhere(vip))
   await s.sim.runFor(10_000)
   const first = s.seen[0]?.atMs ?? 0
@@ -130,7 +130,7 @@ test("announcements come at 0, 1.1, 2.2, 3.3 and 4.4 seconds, a request and a re
 })
 
 test("repeating an address in a table starts no announcements, and omitting it ends them", async (t) => {
-  const s = scene()
+  const s = setUp()
   s.table(everywhere(vip))
   await s.sim.runFor(2000)
   s.table(everywhere(vip))
@@ -145,12 +145,12 @@ test("repeating an address in a table starts no announcements, and omitting it e
 })
 
 test("reports come at most once a second and miss nothing", async (t) => {
-  const s = scene()
+  const s = setUp()
   s.table(everywhere(vip))
   await s.sim.runFor(6000)
   const from = s.reports.length
   for (let i = 0; i < 300; i++) {
-    s.ask()
+    s.sendRequest()
     await s.sim.runFor(10)
   }
   await s.sim.runFor(3000)
@@ -164,7 +164,7 @@ test("reports come at most once a second and miss nothing", async (t) => {
 })
 
 test("a removed link stops its responders, and addresses are announced again when it returns", async (t) => {
-  const s = scene()
+  const s = setUp()
   s.table(everywhere(vip))
   await s.sim.runFor(500)
   t.true(await s.answered())
@@ -181,7 +181,7 @@ test("a removed link stops its responders, and addresses are announced again whe
 
 test("a failure to open a socket is logged and retried", async (t) => {
   let failures = 1
-  const s = scene((packets) => ({
+  const s = setUp((packets) => ({
     open(at, on) {
       if (at.frames === "arp" && failures-- > 0)
         return { ok: false, error: { code: "EPERM", message: "not permitted" } }
@@ -200,7 +200,7 @@ test("a failure to open a socket is logged and retried", async (t) => {
 
 test("known interfaces keep working while interfaces cannot be listed", async (t) => {
   let broken = false
-  const s = scene((packets) => ({
+  const s = setUp((packets) => ({
     interfaces: () => (broken ? { ok: false, error: { code: "ENOBUFS", message: "no room" } } : packets.interfaces()),
   }))
   s.table(everywhere(vip))
@@ -215,7 +215,7 @@ test("known interfaces keep working while interfaces cannot be listed", async (t
 
 test("an exception during a reply crashes only the interface actor, which restarts with its table", async (t) => {
   let throws = false
-  const s = scene((packets) => ({
+  const s = setUp((packets) => ({
     open(at, on) {
       const opened = packets.open(at, on)
       if (!opened.ok) return opened
@@ -242,7 +242,7 @@ test("an exception during a reply crashes only the interface actor, which restar
 })
 
 test("a killed interface actor keeps the totals and answers again", async (t) => {
-  const s = scene()
+  const s = setUp()
   s.table(everywhere(vip))
   await s.sim.runFor(500)
   t.true(await s.answered())

@@ -4,14 +4,14 @@ import type { Layer2State } from "../../../../actors/layer2/state.ts"
 
 test("a removed interface leaves no entry behind", (t) => {
   let nodes: Layer2State["monitoredNodes"] = new Map()
-  const told = (name: string, heard: readonly string[]) => {
-    nodes = withMonitoredNodes(nodes, { kind: "interface-nodes", name, nodes: { heard, silent: [] } })
+  const report = (name: string, received: readonly string[]) => {
+    nodes = withMonitoredNodes(nodes, { kind: "interface-nodes", name, nodes: { heard: received, silent: [] } })
   }
-  told("eth0", ["bravo"])
+  report("eth0", ["bravo"])
   for (let i = 0; i < 1000; i++) {
-    told(`pod${i}`, [])
-    told(`pod${i}`, ["charlie"])
-    told(`pod${i}`, [])
+    report(`pod${i}`, [])
+    report(`pod${i}`, ["charlie"])
+    report(`pod${i}`, [])
   }
   t.deepEqual([...nodes.keys()], ["eth0"])
   t.deepEqual(mergeMonitoredNodes(nodes), { kind: "monitored-nodes", heard: ["bravo"], silent: [] })

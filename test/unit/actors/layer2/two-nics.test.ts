@@ -10,7 +10,7 @@ import { fullTable } from "../../../support/speaker/tables.ts"
 
 const vip = "10.0.0.100"
 
-function scene() {
+function setUp() {
   const sim = simulate(1)
   const interfaces = ["eth0", "wlan0"].map((name, i) => ({ name, segment: "lan", addresses: [`10.0.0.${i + 1}`] }))
   const log = recordingLog()
@@ -24,28 +24,28 @@ function scene() {
         { self: "a", liveness: true, conflictPolicy: "cease", members: [], gossip: refTo<SubscribeKeys>("/gossip") },
       ),
     )
-  const said = (text: string) => log.lines.filter(({ message }) => message.startsWith(text))
-  return { sim, table, said }
+  const logged = (text: string) => log.lines.filter(({ message }) => message.startsWith(text))
+  return { sim, table, logged }
 }
 
 test("two NICs of one node cause no address conflict", async (t) => {
-  const { sim, table, said } = scene()
+  const { sim, table, logged } = setUp()
   table([vip])
   await sim.runFor(6000)
-  t.deepEqual(said("address conflict"), [])
+  t.deepEqual(logged("address conflict"), [])
   sim.network.setLink("a", "wlan0", false)
   await sim.runFor(1000)
   sim.network.setLink("a", "wlan0", true)
   await sim.runFor(6000)
-  t.deepEqual(said("address conflict"), [])
+  t.deepEqual(logged("address conflict"), [])
 })
 
 test("a NIC does not mistake the node's other NIC for the next leader", async (t) => {
-  const { sim, table, said } = scene()
+  const { sim, table, logged } = setUp()
   table([vip])
   await sim.runFor(6000)
   table([vip], "handing-over")
   await sim.runFor(5000)
-  t.deepEqual(said("another node has taken the address over"), [])
-  t.is(said("hand-over timed out").length, 2)
+  t.deepEqual(logged("another node has taken the address over"), [])
+  t.is(logged("hand-over timed out").length, 2)
 })

@@ -46,17 +46,17 @@ test("only the latest requesters are kept", (t) => {
 })
 
 test("requests for `troupe diagnose` are counted for each sender, and none is forgotten", (t) => {
-  const ask = (known: FrameCounts, from: number, times: number) => {
+  const addRequests = (known: FrameCounts, from: number, times: number) => {
     const ledger = new FrameCounter(() => undefined)
     ledger.add("requestsReceived", web)
     const one = { ip: web, mac: macOf(from), interface: "eth0", byBroadcast: 1, toThisNodeAlone: 0, answered: 1 }
     for (let i = 0; i < times; i++) ledger.addProbe({ ...one, atMs: 1_000 })
     return sum(known, ledger.take() ?? noCounts)
   }
-  const counts = ask(ask(ask(noCounts, 11, 200), 12, 3), 11, 200)
-  const [heard] = countRequests(counts, [web], 500_000)
+  const counts = addRequests(addRequests(addRequests(noCounts, 11, 200), 12, 3), 11, 200)
+  const [received] = countRequests(counts, [web], 500_000)
   t.deepEqual(
-    heard?.probes.map(({ mac, byBroadcast, repliesSent }) => [mac, byBroadcast, repliesSent]),
+    received?.probes.map(({ mac, byBroadcast, repliesSent }) => [mac, byBroadcast, repliesSent]),
     [
       [macOf(12), 3, 3],
       [macOf(11), 400, 400],
@@ -65,7 +65,7 @@ test("requests for `troupe diagnose` are counted for each sender, and none is fo
 })
 
 test("nodes are excluded from the clients by address and by MAC", (t) => {
-  const asker = (from: string, last: number, lastAgoMs: number) => ({
+  const requester = (from: string, last: number, lastAgoMs: number) => ({
     address: web,
     ip: ip(from),
     mac: macOf(last),
@@ -74,13 +74,13 @@ test("nodes are excluded from the clients by address and by MAC", (t) => {
   const nodes = new Map([["alpha", node("alpha", { internalIPs: [ip("192.0.2.11")] })]])
   const bravo = { name: "bravo", address: "192.0.2.12", port: 7946, state: "alive" } as const
   const members = new Map([["bravo", { ...bravo, mark: { version: 2, macs: [macOf(12)] } }]])
-  const askers = [
-    asker("192.0.2.51", 51, 9_000),
-    asker("192.0.2.50", 50, 2_000),
-    asker("192.0.2.11", 11, 100),
-    asker("10.9.0.12", 12, 100),
+  const requesters = [
+    requester("192.0.2.51", 51, 9_000),
+    requester("192.0.2.50", 50, 2_000),
+    requester("192.0.2.11", 11, 100),
+    requester("10.9.0.12", 12, 100),
   ]
-  t.deepEqual(clientsAmong(askers, members, nodes), [
+  t.deepEqual(clientsAmong(requesters, members, nodes), [
     { address: web, client: "192.0.2.50", lastAgoMs: 2_000 },
     { address: web, client: "192.0.2.51", lastAgoMs: 9_000 },
   ])

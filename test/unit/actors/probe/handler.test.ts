@@ -4,21 +4,21 @@ import { ProbeEndpoint } from "../../../../daemon/probe.ts"
 
 const observations = { service: "default/web", node: "node-1", atMs: 0, tookMs: 1, answers: {} }
 
-function door(answer: ProbeReply | undefined = { kind: "observed", observations }) {
-  const asked: unknown[] = []
+function setUp(answer: ProbeReply | undefined = { kind: "observed", observations }) {
+  const calls: unknown[] = []
   let nowMs = 0
-  const ask = (...question: unknown[]) => {
-    asked.push(question)
+  const probe = (...args: unknown[]) => {
+    calls.push(args)
     return Promise.resolve(answer)
   }
-  const { handler, metrics } = bound(new ProbeEndpoint(ask, () => nowMs))
+  const { handler, metrics } = bound(new ProbeEndpoint(probe, () => nowMs))
   return {
-    asked,
+    asked: calls,
     later: (ms: number) => void (nowMs += ms),
     post: async (query: string, method = "POST") => {
       const head = { method, path: "/debug/probe", local: true, header: () => "", body: "" }
-      const said = await handler({ ...head, query: new URLSearchParams(query) })
-      return `${said?.status} ${said?.body.trim()}`
+      const response = await handler({ ...head, query: new URLSearchParams(query) })
+      return `${response?.status} ${response?.body.trim()}`
     },
     counts: () => {
       let counts: unknown
@@ -31,23 +31,23 @@ function door(answer: ProbeReply | undefined = { kind: "observed", observations 
 const bound = (it: ProbeEndpoint) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
 
 test("a request names a Service and probes; an invalid one gets a helpful error", async (t) => {
-  const { post, asked } = door()
+  const { post, asked: calls } = setUp()
   t.is(await post("service=default/web&ask=endpoints,returnPath"), `200 ${JSON.stringify(observations)}`)
-  t.deepEqual(asked, [["default/web", ["endpoints", "returnPath"], {}]])
+  t.deepEqual(calls, [["default/web", ["endpoints", "returnPath"], {}]])
   t.is(await post("service=192.0.2.1&ask=endpoints"), "400 service must be NAMESPACE/NAME")
   t.regex(await post("service=default/web&ask=192.0.2.1:22"), /^400 Unknown probe "192.0.2.1:22"\. Available: int/)
   t.is(await post("service=default/web&ask=endpoints", "GET"), "405 use POST")
-  t.is(asked.length, 1)
+  t.is(calls.length, 1)
   t.is(
-    await door({ kind: "unknown-service" }).post("service=a/b&ask=ingress"),
+    await setUp({ kind: "unknown-service" }).post("service=a/b&ask=ingress"),
     "404 this speaker announces no Service a/b",
   )
 })
 
 test("ten requests a second are answered; the others are rejected and counted", async (t) => {
-  const { post, later, counts, asked } = door()
+  const { post, later, counts, asked: calls } = setUp()
   for (let i = 0; i < 12; i++) await post("service=default/web&ask=endpoints")
-  t.is(asked.length, 10)
+  t.is(calls.length, 10)
   t.regex(await post("service=default/web&ask=endpoints"), /^429 this speaker accepts 10 probe requests a second/)
   later(1_000)
   t.regex(await post("service=default/web&ask=endpoints"), /^200/)

@@ -41,14 +41,14 @@ test("condensing the sources keeps the result for every client", (t) => {
       returnInterface: i % 2 === 0 ? "eth0" : "eth1",
     })),
   )
-  const fateOf = (list: ReturnType<typeof condenseSources>, client: Prefix) => {
+  const resultOf = (list: ReturnType<typeof condenseSources>, client: Prefix) => {
     const found = list.filter((source) => prefixContains(prefix(source.prefix), client.address))
-    const [longest] = found.toSorted((a, b) => prefix(b.prefix).length - prefix(a.prefix).length)
-    return longest && `${longest.accepted} ${longest.returnInterface}`
+    const [longestMatch] = found.toSorted((a, b) => prefix(b.prefix).length - prefix(a.prefix).length)
+    return longestMatch && `${longestMatch.accepted} ${longestMatch.returnInterface}`
   }
   fc.assert(
     fc.property(sources, few, (list, clients) =>
-      clients.every((client) => fateOf(list, client) === fateOf(condenseSources(list), client)),
+      clients.every((client) => resultOf(list, client) === resultOf(condenseSources(list), client)),
     ),
   )
   t.pass()

@@ -7,12 +7,12 @@ import { startSystem } from "../../../../supervision/system.ts"
 import type { Network } from "../../../../supervision/environment.ts"
 import { type LogLine, startSpeaker, until } from "../../../support/session/system.ts"
 
-type Told = ReturnType<NonNullable<Network["sendToAllNodes"]>>
-const told: Told = { ok: true, value: undefined }
-const down: Told = { ok: false, error: { code: "ENETDOWN", message: "no link" } }
+type SendResult = ReturnType<NonNullable<Network["sendToAllNodes"]>>
+const sendResult: SendResult = { ok: true, value: undefined }
+const down: SendResult = { ok: false, error: { code: "ENETDOWN", message: "no link" } }
 
 /** One advertiser whose waits are noted, on a clock that jumps from one to the next. After all outcomes the link is there. */
-async function advertise(t: ExecutionContext, outcomes: readonly Told[], rounds: number) {
+async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], rounds: number) {
   const waits: number[] = []
   const sent: Uint8Array[] = []
   const lines: LogLine[] = []
@@ -38,7 +38,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly Told[], rounds:
     network: {
       sendToAllNodes(device, message) {
         t.is(device, "eth0")
-        const outcome = outcomes[tries++] ?? told
+        const outcome = outcomes[tries++] ?? sendResult
         if (outcome.ok) sent.push(message)
         return outcome
       },
@@ -65,7 +65,11 @@ test("Router Advertisements are sent at once, three in six seconds, then every 7
 })
 
 test("without a link it retries every second and logs once, then restarts the initial burst", async (t) => {
-  const { waits, sent, lines } = await advertise(t, [told, told, told, told, down, down, down], 11)
+  const { waits, sent, lines } = await advertise(
+    t,
+    [sendResult, sendResult, sendResult, sendResult, down, down, down],
+    11,
+  )
   t.is(sent.length, 8)
   t.deepEqual(waits.slice(0, 2), [3_000, 3_000])
   t.deepEqual(waits.slice(4, 9), [1_000, 1_000, 1_000, 3_000, 3_000])
@@ -88,7 +92,7 @@ test.serial("each link with an unnumbered peer has one sender, until its last su
         tcpRouting: true,
         sendToAllNodes(device) {
           devices.push(device)
-          return told
+          return sendResult
         },
         connectTcp(to, on) {
           setImmediate(() => on.closed({ code: "ECONNREFUSED", message: "nobody" }))

@@ -67,7 +67,7 @@ test.serial(
   async (t) => {
     const fake = await startFakePeer({ holdSeconds: 30 })
     const speaker = startSpeaker()
-    const ask = (name: string) =>
+    const queryRoutes = (name: string) =>
       speaker.system.ask<BgpCommand, RoutesReport>(
         refTo("/speaker/bgp"),
         (replyTo) => ({ kind: "routes", name, replyTo }),
@@ -103,8 +103,8 @@ test.serial(
     t.is(local?.address, "127.0.0.1")
     t.is(local?.port, fake.connections[0]?.socket.remotePort)
     t.deepEqual(transport, { remote: { address: "127.0.0.1", port: fake.port }, authentication: "none" })
-    const asked = await ask("a")
-    t.deepEqual(asked.ok && asked.value, {
+    const response = await queryRoutes("a")
+    t.deepEqual(response.ok && response.value, {
       kind: "routes-report",
       nextHops: { ipv4: "127.0.0.1" },
       groups: [
@@ -115,14 +115,14 @@ test.serial(
         { prefix: "10.0.0.3/32", reasons: "community nonsense is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
       ],
     })
-    const nobody = await ask("nobody")
-    t.deepEqual(nobody.ok && nobody.value.groups, [])
+    const unknownPeer = await queryRoutes("nobody")
+    t.deepEqual(unknownPeer.ok && unknownPeer.value.groups, [])
     fake.connections[0]?.socket.destroy()
     await until("down and up again", () => speaker.session("a")?.ups === 2 && speaker.session("a")?.downs === 1)
     fake.close()
     await until("down", () => speaker.session("a")?.downs === 2)
     t.is(speaker.session("a")?.transport.local, undefined)
-    const down = await ask("a")
+    const down = await queryRoutes("a")
     t.deepEqual(down.ok && down.value.groups.flatMap(({ waiting }) => waiting), [
       "10.0.0.1/32",
       "10.0.0.2/32",
@@ -251,8 +251,8 @@ test.serial("the peer's NOTIFICATION is decoded in the log and in lastError, and
 
 test.serial("bytes that are not BGP get the matching NOTIFICATION", async (t) => {
   const fake = await startFakePeer({
-    answer: (message, heard) =>
-      void (message.kind === "open" && heard.socket.write("HTTP/1.1 400 Bad Request\r\n\r\n")),
+    answer: (message, received) =>
+      void (message.kind === "open" && received.socket.write("HTTP/1.1 400 Bad Request\r\n\r\n")),
   })
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, []))
@@ -269,9 +269,9 @@ test.serial("RFC 4271 §6.5: a peer that is silent for the hold time gets Hold T
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, []))
   await until("goodbye", () => notifications(fake.connections[0]?.messages ?? []).length === 1)
-  const heard = fake.connections[0]?.messages ?? []
-  t.deepEqual(notifications(heard), ["Hold Timer Expired"])
-  const beats = heard.filter(({ kind }) => kind === "keepalive").length
+  const received = fake.connections[0]?.messages ?? []
+  t.deepEqual(notifications(received), ["Hold Timer Expired"])
+  const beats = received.filter(({ kind }) => kind === "keepalive").length
   t.true(beats >= 3 && beats <= 5, `one with the OPEN, then every second: ${beats}`)
   await speaker.system.stop()
   fake.close()
@@ -485,27 +485,27 @@ test.serial(
     speaker.want(peer("a", fake, hosts(2_000)))
     await until("routes", () => fake.routes().length === 2_000)
     await until("settled", () => speaker.session("a")?.prefixesSent === 2_000)
-    const [heard] = fake.connections
-    const before = heard?.messages.length ?? 0
-    heard?.send({ kind: "route-refresh", afi: 2, safi: 1, subtype: 0 })
-    heard?.send({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 })
+    const [received] = fake.connections
+    const before = received?.messages.length ?? 0
+    received?.send({ kind: "route-refresh", afi: 2, safi: 1, subtype: 0 })
+    received?.send({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 })
     const since = (): ReceivedMessage[] =>
-      (heard?.messages ?? []).slice(before).filter(({ kind }) => kind !== "keepalive")
+      (received?.messages ?? []).slice(before).filter(({ kind }) => kind !== "keepalive")
     await until("end", () => since().some((message) => message.kind === "route-refresh" && message.subtype === 2))
-    const said = since().flatMap((message) => (message.kind === "update" ? message.nlri : []))
+    const sent = since().flatMap((message) => (message.kind === "update" ? message.nlri : []))
     t.is(
-      said
+      sent
         .map(({ text }) => text)
         .sort()
         .join(),
       fake.routes().join(),
     )
-    t.is(said.length, 2_000)
-    const marks = since().map((message) =>
+    t.is(sent.length, 2_000)
+    const markers = since().map((message) =>
       message.kind === "route-refresh" ? `mark ${message.subtype}` : message.kind,
     )
-    t.is(marks[0], "mark 1")
-    t.is(marks.at(-1), "mark 2")
+    t.is(markers[0], "mark 1")
+    t.is(markers.at(-1), "mark 2")
     await until("report", () => speaker.session("a")?.messages?.received.routeRefreshes === 2)
     const report = speaker.session("a")
     t.deepEqual([report?.prefixesSent, report?.messages?.sent.routeRefreshes], [2_000, 2])
@@ -577,11 +577,11 @@ test.serial(
       open?.kind === "open" ? open.capabilities.find((one) => one.kind === "graceful-restart") : undefined,
     )
     const families = [{ afi: 1, safi: 1, forwarding: true }]
-    const said = { kind: "graceful-restart", notifications: true, seconds: 120, families }
+    const sent = { kind: "graceful-restart", notifications: true, seconds: 120, families }
     t.deepEqual(restarts, [
-      { ...said, restarting: true },
-      { ...said, restarting: false },
-      { ...said, restarting: true },
+      { ...sent, restarting: true },
+      { ...sent, restarting: false },
+      { ...sent, restarting: true },
     ] as typeof restarts)
     t.deepEqual(notifications(fake.connections[1]?.messages ?? []), [], "nothing is said where we are to come back")
     await speaker.reached("a", "established")

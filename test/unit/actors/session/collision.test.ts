@@ -47,7 +47,7 @@ const keepalive = { kind: "keepalive" } as const
 const open = (asn = 64513) => buildOpen(asn, 90, "192.0.2.200" as Ip, plainOffer)
 const has = (messages: readonly ReceivedMessage[], kind: ReceivedMessage["kind"]): boolean =>
   messages.some((one) => one.kind === kind)
-const told = (messages: readonly ReceivedMessage[]): string[] =>
+const summarize = (messages: readonly ReceivedMessage[]): string[] =>
   messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : []))
 const collision = "Cease/Connection Collision Resolution"
 
@@ -98,14 +98,14 @@ test.serial(
     await until("confirmed", () => speaker.session("a")?.state === "open-confirm")
     const theirs = call(t, port)
     await until("our OPEN there", () => has(theirs.messages, "open"))
-    t.deepEqual(told(ours?.messages ?? []), [], "not before the peer's OPEN is there")
+    t.deepEqual(summarize(ours?.messages ?? []), [], "not before the peer's OPEN is there")
     theirs.send(open())
-    await until("decided", () => told(ours?.messages ?? []).length > 0)
-    t.deepEqual(told(ours?.messages ?? []), [collision])
+    await until("decided", () => summarize(ours?.messages ?? []).length > 0)
+    t.deepEqual(summarize(ours?.messages ?? []), [collision])
     theirs.send(keepalive)
     await speaker.reached("a", "established")
     await until("routes by the one that stayed", () => has(theirs.messages, "update"))
-    t.deepEqual(told(theirs.messages), [])
+    t.deepEqual(summarize(theirs.messages), [])
     t.is(speaker.session("a")?.downs, 0)
   },
 )
@@ -118,13 +118,13 @@ test.serial("if the local identifier is higher, the outbound connection stays", 
   theirs.send(open())
   await until("confirmed there", () => has(theirs.messages, "keepalive"))
   ours?.send(open())
-  await until("decided", () => told(theirs.messages).length > 0)
-  t.deepEqual(told(theirs.messages), [collision])
+  await until("decided", () => summarize(theirs.messages).length > 0)
+  t.deepEqual(summarize(theirs.messages), [collision])
   await until("closed", theirs.ended)
   ours?.send(keepalive)
   await speaker.reached("a", "established")
   await until("routes by the one that stayed", () => has(ours?.messages ?? [], "update"))
-  t.deepEqual(told(ours?.messages ?? []), [])
+  t.deepEqual(summarize(ours?.messages ?? []), [])
 })
 
 test.serial(
@@ -136,12 +136,12 @@ test.serial(
     theirs.send(open())
     theirs.send(keepalive)
     await speaker.reached("a", "established")
-    await until("ours is given up", () => told(ours?.messages ?? []).length > 0)
-    t.deepEqual(told(ours?.messages ?? []), [collision])
+    await until("ours is given up", () => summarize(ours?.messages ?? []).length > 0)
+    t.deepEqual(summarize(ours?.messages ?? []), [collision])
     const { sinceMs } = await speaker.reached("a", "established")
     const later = call(t, port)
     await until("refused", () => later.ended())
-    t.deepEqual(told(later.messages), [collision])
+    t.deepEqual(summarize(later.messages), [collision])
     t.is(speaker.session("a")?.sinceMs, sinceMs)
   },
 )
@@ -152,15 +152,15 @@ test.serial("a second connection that fails does not affect the first", async (t
   const wrong = call(t, port)
   wrong.send(open(64999))
   await until("refused", () => wrong.ended())
-  t.deepEqual(told(wrong.messages), ["OPEN Message Error/Bad Peer AS"])
+  t.deepEqual(summarize(wrong.messages), ["OPEN Message Error/Bad Peer AS"])
   const silent = call(t, port)
   await until("our OPEN there", () => has(silent.messages, "open"))
   ours?.send(open())
   ours?.send(keepalive)
   await speaker.reached("a", "established")
   await until("the silent one is closed", silent.ended)
-  t.deepEqual(told(silent.messages), [collision])
-  t.deepEqual(told(ours?.messages ?? []), [])
+  t.deepEqual(summarize(silent.messages), [collision])
+  t.deepEqual(summarize(ours?.messages ?? []), [])
 })
 
 test.serial("the second connection continues if the first is lost before the collision is resolved", async (t) => {
@@ -172,7 +172,7 @@ test.serial("the second connection continues if the first is lost before the col
   theirs.send(keepalive)
   await speaker.reached("a", "established")
   await until("routes", () => has(theirs.messages, "update"))
-  t.deepEqual(told(theirs.messages), [])
+  t.deepEqual(summarize(theirs.messages), [])
 })
 
 test.serial("a passive session replaces a hung connection with the peer's next one", async (t) => {
@@ -187,14 +187,14 @@ test.serial("a passive session replaces a hung connection with the peer's next o
   next.send(open())
   next.send(keepalive)
   await speaker.reached("a", "established")
-  t.deepEqual(told(hanging.messages), [collision])
+  t.deepEqual(summarize(hanging.messages), [collision])
 })
 
 requires(linux).serial("unknown hosts are disconnected without a NOTIFICATION, and counted", async (t) => {
   const { speaker, port } = await bothWays(t, {})
-  const stranger = call(t, port, "127.0.0.9")
-  await until("closed", stranger.ended)
-  t.deepEqual(stranger.messages, [])
+  const unknownHost = call(t, port, "127.0.0.9")
+  await until("closed", unknownHost.ended)
+  t.deepEqual(unknownHost.messages, [])
   await until("counted", () => speaker.reports.at(-1)?.listeners?.[0]?.refused === 1)
 
   // A restarted listener gets its allowed peers again.
@@ -230,7 +230,7 @@ function connectFrom(
           if (!message.ok) continue
           if (message.value.kind === "open") send(keepalive)
           if (message.value.kind === "update") seen.routes += message.value.nlri.length
-          seen.refused.push(...told([message.value]))
+          seen.refused.push(...summarize([message.value]))
         }
       },
       closed: () => {},

@@ -41,13 +41,13 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
   }
   const routes = () => routers().flatMap((router) => textsOf(router["prefixes"]))
   let lost = false
-  let said = ""
+  let output = ""
   const standIn = setInterval(() => {
     const peers = routers().flatMap((router) => listOf(router["neighbors"]).map((one) => objectAt(one)["address"]))
     const bgpStatus = lost ? "Active" : "Established"
     const now = JSON.stringify([peers, routes(), bgpStatus])
-    if (now === said) return
-    said = now
+    if (now === output) return
+    output = now
     const runningConfig = routes().map((prefix) => `  network ${prefix}\n`)
     const about = { apiVersion: group, metadata: { name: nodeName } }
     server.objects.put({ ...about, kind: "FRRNodeState", status: { runningConfig: runningConfig.join("") } })

@@ -15,7 +15,7 @@ const peer = ({ port }: FakePeer, prefixes: readonly string[], drained?: true): 
   })
 
 /** Returns the received updates in order: `+prefix` with its communities, or `-prefix`. */
-const said = (fake: FakePeer): readonly string[] =>
+const received = (fake: FakePeer): readonly string[] =>
   (fake.connections[0]?.messages ?? []).flatMap((message) => {
     if (message.kind !== "update") return []
     const communities = (message.attributes.communities ?? []).map((one) => `${one >>> 16}:${one & 0xffff}`).join(" ")
@@ -30,20 +30,20 @@ test.serial("removed routes first get GRACEFUL_SHUTDOWN, and the others are not 
   const speaker = startSpeaker({ config: { drainMs: 150 } })
   speaker.want(peer(fake, ["10.0.0.1/32", "10.0.0.2/32"]))
   await until("routes", () => fake.routes().length === 2)
-  const before = said(fake).length
+  const before = received(fake).length
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
-  await until("the last choice", () => said(fake).length > before)
+  await until("the last choice", () => received(fake).length > before)
   const lastChoiceMs = performance.now()
   // Another update neither extends the delay nor repeats an UPDATE.
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
   await until("withdrawn", () => fake.routes().join() === "10.0.0.2/32")
   t.true(performance.now() - lastChoiceMs >= 100)
-  t.deepEqual(said(fake).slice(before), ["+10.0.0.1/32 65000:1 65535:0", "-10.0.0.1/32"])
+  t.deepEqual(received(fake).slice(before), ["+10.0.0.1/32 65000:1 65535:0", "-10.0.0.1/32"])
   t.is(fake.connections.length, 1)
   t.is((await speaker.reached("a", "established")).state, "established")
   speaker.want(peer(fake, ["10.0.0.1/32", "10.0.0.2/32"]))
   await until("undone", () => fake.routes().length === 2)
-  t.deepEqual(said(fake).slice(before + 2), ["+10.0.0.1/32 65000:1"])
+  t.deepEqual(received(fake).slice(before + 2), ["+10.0.0.1/32 65000:1"])
   await speaker.system.stop()
   fake.close()
 })
@@ -53,17 +53,17 @@ test.serial("an undrain during GRACEFUL_SHUTDOWN restores the routes without wit
   const speaker = startSpeaker({ config: { drainMs: 150 } })
   speaker.want(peer(fake, ["10.0.0.1/32"]))
   await until("routes", () => fake.routes().length === 1)
-  const before = said(fake).length
+  const before = received(fake).length
   speaker.want(peer(fake, [], true))
-  await until("the last choice", () => said(fake).length > before)
+  await until("the last choice", () => received(fake).length > before)
   speaker.want(peer(fake, ["10.0.0.1/32"]))
   // A route sent after the delay proves that no other UPDATE came before it.
-  await until("as before", () => said(fake).length === before + 2)
+  await until("as before", () => received(fake).length === before + 2)
   const overMs = performance.now() + 300
   await until("time", () => performance.now() > overMs)
   speaker.want(peer(fake, ["10.0.0.1/32", "10.0.0.3/32"]))
   await until("another", () => fake.routes().length === 2)
-  t.deepEqual(said(fake).slice(before), [
+  t.deepEqual(received(fake).slice(before), [
     "+10.0.0.1/32 65000:1 65535:0",
     "+10.0.0.1/32 65000:1",
     "+10.0.0.3/32 65000:1",
@@ -77,7 +77,7 @@ test.serial("a session that comes up on a drained node never advertises the drai
   const speaker = startSpeaker({ config: { drainMs: 150 } })
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
   await until("routes", () => fake.routes().length === 1)
-  t.deepEqual(said(fake), ["+10.0.0.2/32 65000:1"])
+  t.deepEqual(received(fake), ["+10.0.0.2/32 65000:1"])
   await speaker.system.stop()
   fake.close()
 })

@@ -22,7 +22,7 @@ function peer(name: string, { port }: FakePeer, settings: Partial<SessionSetting
 }
 
 /** Both sessions are up; `bad` is the connection of the one that means harm. */
-async function besideAGoodOne(settings: Partial<SessionSettings>) {
+async function startWithGoodPeer(settings: Partial<SessionSettings>) {
   const speaker = startSpeaker({ thread: true })
   const fakes = [
     await startFakePeer({ holdSeconds }),
@@ -84,11 +84,11 @@ for (const [title, messages] of [
 ] as const) {
   test.serial(`${title}: a flood of UPDATEs is slowed by backpressure and is not queued`, async (t) => {
     const settings = { prefixes: ["0.0.0.0/0+"], maximum: 1000, beyondMaximum: "warn", table: 100 } as const
-    const { speaker, bad, end } = await besideAGoodOne({ import: settings })
-    let most = 0
+    const { speaker, bad, end } = await startWithGoodPeer({ import: settings })
+    let max = 0
     const seen = () => {
       const { imported, messages } = speaker.session("bad") ?? {}
-      most = Math.max(most, imported?.accepted ?? 0)
+      max = Math.max(max, imported?.accepted ?? 0)
       return messages?.received.updates ?? 0
     }
     const lengths: number[] = []
@@ -97,7 +97,7 @@ for (const [title, messages] of [
       return seen() > 2000
     })
     t.true(Math.max(...lengths) <= 10, `${Math.max(...lengths)} chunks waited`)
-    t.true(most <= 1000)
+    t.true(max <= 1000)
     t.is(speaker.session("good")?.downs, 0)
     t.is(speaker.session("bad")?.downs, 0)
     await end()
@@ -105,16 +105,17 @@ for (const [title, messages] of [
 }
 
 test.serial("a flood of ROUTE-REFRESH requests is answered once a second", async (t) => {
-  const { speaker, bad, end } = await besideAGoodOne({})
+  const { speaker, bad, end } = await startWithGoodPeer({})
   const tableBytes = bad.bytes
   const fromMs = performance.now()
-  const asked = Array.from({ length: 1000 }, (): Message => ({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 }))
+  const requests = Array.from({ length: 1000 }, (): Message => ({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 }))
   let times = 0
-  await flood(bad, asked, () => Promise.resolve(++times > 100))
-  const marks = () => bad.messages.filter((message) => message.kind === "route-refresh" && message.subtype === 2).length
-  await until("the second answer", () => marks() >= 2)
+  await flood(bad, requests, () => Promise.resolve(++times > 100))
+  const markers = () =>
+    bad.messages.filter((message) => message.kind === "route-refresh" && message.subtype === 2).length
+  await until("the second answer", () => markers() >= 2)
   const seconds = (performance.now() - fromMs) / 1000
-  t.true(marks() <= seconds + 1, `${marks()} answers in ${seconds} s`)
+  t.true(markers() <= seconds + 1, `${markers()} answers in ${seconds} s`)
   t.true(bad.bytes <= tableBytes * (seconds + 2), `${bad.bytes} bytes`)
   t.is(speaker.session("good")?.downs, 0)
   await end()

@@ -106,10 +106,10 @@ test("the diff adds routes before it removes any, and skips unchanged ones", (t)
     [kernelRoute("a", "2", "1"), kernelRoute("b", "2"), kernelRoute("d", "1")],
     [rule("y"), rule("z")],
   )
-  const said = diffKernelState(now, wanted).map(
+  const changes = diffKernelState(now, wanted).map(
     (change) => `${change.kind} ${"route" in change ? change.route.prefix : change.rule.from}`,
   )
-  t.deepEqual(said, ["set-route b", "set-route d", "set-rule z", "remove-rule x", "remove-route c"])
+  t.deepEqual(changes, ["set-route b", "set-route d", "set-rule z", "remove-rule x", "remove-route c"])
   t.deepEqual(diffKernelState(now, now), [])
 })
 
@@ -154,12 +154,12 @@ const withdraw = (...prefixes: string[]): Update => ({
 async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
   const kernel = new FakeKernel()
   const fake = await startFakePeer({
-    answer(message, heard: FakeConnection) {
+    answer(message, connection: FakeConnection) {
       if (message.kind === "open") {
-        heard.send(buildOpen(64513, 90, "192.0.2.200" as Ip, { ...plainOffer, routeRefresh: true }))
-        heard.send({ kind: "keepalive" })
-        heard.send(announce(...first))
-        heard.send(endOfRib("ipv4"))
+        connection.send(buildOpen(64513, 90, "192.0.2.200" as Ip, { ...plainOffer, routeRefresh: true }))
+        connection.send({ kind: "keepalive" })
+        connection.send(announce(...first))
+        connection.send(endOfRib("ipv4"))
       }
     },
   })

@@ -20,13 +20,13 @@ function peer(name: string, { port }: FakePeer, settings: Partial<SessionSetting
   }
 }
 
-interface Trouble {
+interface Misbehavior {
   readonly title: string
   /** The misbehaving peer's reaction to a message. If absent, it reacts normally. */
-  readonly answer: (message: ReceivedMessage, heard: FakeConnection) => void
+  readonly answer: (message: ReceivedMessage, connection: FakeConnection) => void
   readonly settings?: Partial<SessionSettings>
   /** The expected error in the status and the log. */
-  readonly says: RegExp
+  readonly expectedError: RegExp
   readonly established?: true
 }
 
@@ -40,8 +40,8 @@ const open = ({ asn = 64513, holdSeconds = 90, identifier = "192.0.2.9", offer }
   buildOpen(asn, holdSeconds, identifier as Ip, offer)
 const onOpen =
   (...messages: readonly Message[]) =>
-  (message: ReceivedMessage, heard: FakeConnection): void => {
-    if (message.kind === "open") for (const one of messages) heard.send(one)
+  (message: ReceivedMessage, connection: FakeConnection): void => {
+    if (message.kind === "open") for (const one of messages) connection.send(one)
   }
 const raw =
   (bytes: Uint8Array | string) =>
@@ -50,92 +50,98 @@ const raw =
   }
 const keepalive: Message = { kind: "keepalive" }
 
-const troubles: readonly Trouble[] = [
+const misbehaviors: readonly Misbehavior[] = [
   {
     title: "the wrong AS number",
     answer: onOpen(open({ asn: 64999 })),
-    says: /^unexpected peer ASN 64999, want 64513; sent NOTIFICATION OPEN Message Error\/Bad Peer AS$/,
+    expectedError: /^unexpected peer ASN 64999, want 64513; sent NOTIFICATION OPEN Message Error\/Bad Peer AS$/,
   },
   {
     title: "a router id of zero",
     answer: onOpen(open({ identifier: "0.0.0.0" })),
-    says: /^peer's BGP identifier is 0\.0\.0\.0; sent NOTIFICATION OPEN Message Error\/Bad BGP Identifier$/,
+    expectedError: /^peer's BGP identifier is 0\.0\.0\.0; sent NOTIFICATION OPEN Message Error\/Bad BGP Identifier$/,
   },
   {
     title: "the local router ID from an internal peer",
     answer: onOpen(open({ asn: 64512, identifier: "192.0.2.1" })),
     settings: { peerASN: "internal", routerId: "192.0.2.1" },
-    says: /^peer has our BGP identifier 192\.0\.2\.1; sent NOTIFICATION OPEN Message Error\/Bad BGP Identifier$/,
+    expectedError:
+      /^peer has our BGP identifier 192\.0\.2\.1; sent NOTIFICATION OPEN Message Error\/Bad BGP Identifier$/,
   },
   {
     title: "a hold time of two seconds",
     answer: onOpen(open({ holdSeconds: 2 })),
-    says: /^hold time of 2 s, must be 0 or at least 3; sent NOTIFICATION OPEN Message Error\/Unacceptable Hold Time$/,
+    expectedError:
+      /^hold time of 2 s, must be 0 or at least 3; sent NOTIFICATION OPEN Message Error\/Unacceptable Hold Time$/,
   },
   {
     title: "no common address family",
     answer: onOpen(open({ offer: { families: ["ipv6"] } }), keepalive),
-    says: /^$/,
+    expectedError: /^$/,
     established: true,
   },
   {
     title: "two OPENs",
     answer: onOpen(open({}), open({})),
-    says: /^OPEN from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenConfirm State$/,
+    expectedError:
+      /^OPEN from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenConfirm State$/,
   },
   {
     title: "a second OPEN in Established",
     answer: onOpen(open({}), keepalive, open({})),
-    says: /^OPEN from the peer in state established; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in Established State$/,
+    expectedError:
+      /^OPEN from the peer in state established; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in Established State$/,
   },
   {
     title: "routes before its OPEN",
     answer: onOpen({ kind: "update", withdrawn: [], attributes: {}, nlri: [] }),
-    says: /^UPDATE from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenSent State$/,
+    expectedError:
+      /^UPDATE from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenSent State$/,
   },
   {
     title: "a protocol other than BGP",
     answer: raw("HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n"),
-    says: /^marker is not all ones; sent NOTIFICATION Message Header Error\/Connection Not Synchronized$/,
+    expectedError: /^marker is not all ones; sent NOTIFICATION Message Header Error\/Connection Not Synchronized$/,
   },
   {
     title: "an UPDATE with wrong lengths",
-    answer(message, heard) {
-      onOpen(open({}), keepalive)(message, heard)
-      if (message.kind === "keepalive") heard.socket.write(framed(2, [0xff, 0xff, 0, 0]))
+    answer(message, connection) {
+      onOpen(open({}), keepalive)(message, connection)
+      if (message.kind === "keepalive") connection.socket.write(framed(2, [0xff, 0xff, 0, 0]))
     },
-    says: /^field lengths run past the message; sent NOTIFICATION UPDATE Message Error\/Malformed Attribute List$/,
+    expectedError:
+      /^field lengths run past the message; sent NOTIFICATION UPDATE Message Error\/Malformed Attribute List$/,
   },
   {
     title: "a NOTIFICATION with an invalid shutdown message",
     answer: raw(framed(3, [6, 2, 200, 0x1b, 0x5b, 0x33])),
-    says: /^peer sent NOTIFICATION Cease\/Administrative Shutdown$/,
+    expectedError: /^peer sent NOTIFICATION Cease\/Administrative Shutdown$/,
   },
   {
     title: "a NOTIFICATION with an unknown code",
     answer: raw(framed(3, [99, 7])),
-    says: /^peer sent NOTIFICATION unknown error code 99, subcode 7$/,
+    expectedError: /^peer sent NOTIFICATION unknown error code 99, subcode 7$/,
   },
   {
     title: "a closed connection in response to OPEN",
     answer: (_, { socket }) => socket.destroy(),
-    says: /^peer closed the connection$|^connection lost: .*ECONNRESET/,
+    expectedError: /^peer closed the connection$|^connection lost: .*ECONNRESET/,
   },
   {
     title: "silence in Established",
     answer: onOpen(open({ holdSeconds: 3 }), keepalive),
-    says: /^no message from the peer within the hold time; sent NOTIFICATION Hold Timer Expired$/,
+    expectedError: /^no message from the peer within the hold time; sent NOTIFICATION Hold Timer Expired$/,
   },
   {
     title: "an unfinished message, sent one octet at a time",
-    answer(message, heard) {
-      onOpen(open({ holdSeconds: 3 }), keepalive)(message, heard)
+    answer(message, connection) {
+      onOpen(open({ holdSeconds: 3 }), keepalive)(message, connection)
       if (message.kind !== "open") return
-      heard.socket.write(framed(2, []).with(16, 0xff).with(17, 0xff))
-      const drip = setInterval(() => heard.socket.write(Uint8Array.of(0)), 100)
-      heard.socket.once("close", () => clearInterval(drip))
+      connection.socket.write(framed(2, []).with(16, 0xff).with(17, 0xff))
+      const drip = setInterval(() => connection.socket.write(Uint8Array.of(0)), 100)
+      connection.socket.once("close", () => clearInterval(drip))
     },
-    says: /^no message from the peer within the hold time; sent NOTIFICATION Hold Timer Expired$/,
+    expectedError: /^no message from the peer within the hold time; sent NOTIFICATION Hold Timer Expired$/,
   },
 ]
 
@@ -145,23 +151,24 @@ function framed(type: number, body: readonly number[]): Uint8Array {
   return Uint8Array.of(...Array<number>(16).fill(0xff), length >> 8, length & 0xff, type, ...body)
 }
 
-const speakerAsInLife = (): Speaker => startSpeaker({ config: {} })
+const speakerWithDefaults = (): Speaker => startSpeaker({ config: {} })
 /** MetalLB's waits: twice at once, then after 1, 2, 4 … seconds less up to a quarter. */
 const triesWithin = (ms: number): number => 2 + Math.log2(1 + ms / 750)
 
-for (const { title, answer, settings, says, established } of troubles)
+for (const { title, answer, settings, expectedError, established } of misbehaviors)
   test(`${title} is reported and retried with backoff, and the other peer is not affected`, async (t) => {
     const bad = await startFakePeer({ answer })
     const good = await startFakePeer()
-    const speaker = speakerAsInLife()
+    const speaker = speakerWithDefaults()
     const startedMs = performance.now()
     speaker.want(peer("good", good), peer("bad", bad, settings))
     const up = await speaker.reached("good", "established")
     const reason = (): string => speaker.session("bad")?.lastError ?? ""
     // Later errors may differ, but keep the first one as their cause.
-    const said = (): boolean => speaker.reports.some(({ sessions }) => sessions.some(isSaid))
-    const isSaid = ({ name, lastError = "" }: SessionReport): boolean => name === "bad" && says.test(lastError)
-    await until("the reason", said, 20_000, reason)
+    const isReported = (): boolean => speaker.reports.some(({ sessions }) => sessions.some(hasExpectedError))
+    const hasExpectedError = ({ name, lastError = "" }: SessionReport): boolean =>
+      name === "bad" && expectedError.test(lastError)
+    await until("the reason", isReported, 20_000, reason)
     if (established) {
       await speaker.reached("bad", "established")
       const { error } = speaker.lines.find(({ message }) => message === "failed to send BGP update")?.fields ?? {}
@@ -170,11 +177,11 @@ for (const { title, answer, settings, says, established } of troubles)
     } else {
       const logged = speaker.lines.filter(({ level }) => level === "error" || level === "warn")
       t.true(
-        logged.some(({ fields }) => says.test(String(fields["error"]))),
+        logged.some(({ fields }) => expectedError.test(String(fields["error"]))),
         JSON.stringify(logged),
       )
-      const mostTries = triesWithin(performance.now() - startedMs)
-      t.true(bad.connections.length <= mostTries, `${bad.connections.length} tries`)
+      const maxAttempts = triesWithin(performance.now() - startedMs)
+      t.true(bad.connections.length <= maxAttempts, `${bad.connections.length} tries`)
     }
     t.is(speaker.session("good")?.sinceMs, up.sinceMs)
     t.is(good.connections.length, 1)
@@ -209,21 +216,21 @@ test("a peer that sends one octet at a time is decoded correctly", async (t) => 
 
 test("a flapping peer is retried with growing delays, and the flaps are counted", async (t) => {
   const flapping = await startFakePeer({
-    answer(message, heard) {
-      onOpen(open({}), keepalive)(message, heard)
-      if (message.kind === "keepalive") setTimeout(() => heard.socket.destroy(), 5)
+    answer(message, connection) {
+      onOpen(open({}), keepalive)(message, connection)
+      if (message.kind === "keepalive") setTimeout(() => connection.socket.destroy(), 5)
     },
   })
   const good = await startFakePeer()
-  const speaker = speakerAsInLife()
+  const speaker = speakerWithDefaults()
   const startedMs = performance.now()
   speaker.want(peer("good", good), peer("flapping", flapping))
   const up = await speaker.reached("good", "established")
   await until("the third fall", () => (speaker.session("flapping")?.downs ?? 0) >= 3, 20_000)
   const falls = speaker.lines.filter(({ message }) => message === "BGP session down")
   t.true(falls.length >= 3)
-  const mostTries = triesWithin(performance.now() - startedMs)
-  t.true(flapping.connections.length <= mostTries, `${flapping.connections.length} tries`)
+  const maxAttempts = triesWithin(performance.now() - startedMs)
+  t.true(flapping.connections.length <= maxAttempts, `${flapping.connections.length} tries`)
   t.is(speaker.session("good")?.sinceMs, up.sinceMs)
   await speaker.system.stop()
   flapping.close()

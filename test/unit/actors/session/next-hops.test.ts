@@ -9,7 +9,7 @@ import { startRouter } from "../../../support/session/simulated-router.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
 
 const both = ["ipv4", "ipv6"] as const
-interface Given {
+interface Input {
   readonly local: string
   readonly peer: string
   readonly addresses: readonly string[]
@@ -17,7 +17,7 @@ interface Given {
   readonly wanted?: readonly ("ipv4" | "ipv6")[]
   readonly extendedNextHop?: boolean
 }
-const hops = ({ local, peer, addresses, agreed = both, wanted = both, extendedNextHop = false }: Given) =>
+const hops = ({ local, peer, addresses, agreed = both, wanted = both, extendedNextHop = false }: Input) =>
   selectNextHops({
     local: local as Ip,
     peer,
@@ -113,12 +113,12 @@ test("routes are sent with an IPv6 address that is added or replaced later", asy
   await sim.runUntil(() => router.routes().join() === prefixes.join(), { withinMs: 6_000 })
 
   const nextHop = async () => {
-    const ask = speaker.system.ask<BgpCommand, RoutesReport>(
+    const response = speaker.system.ask<BgpCommand, RoutesReport>(
       refTo("/speaker/bgp"),
       (replyTo) => ({ kind: "routes", name: "a", replyTo }),
       1_000,
     )
-    const answer = await sim.settle(ask, { withinMs: 1_000 })
+    const answer = await sim.settle(response, { withinMs: 1_000 })
     return answer.ok ? answer.value.nextHops.ipv6 : answer
   }
   interfaceAddresses = ["10.1.0.9", "2001:db8::8", "2001:db8::9"]

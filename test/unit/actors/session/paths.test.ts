@@ -11,9 +11,9 @@ const peer = (name: string, { port }: FakePeer, settings: Partial<DesiredPeer["s
   session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, ...settings },
   routes: [{ localPref: 0, communities: [], prefixes: ["10.0.0.1/32"] }],
 })
-const tell = ({ system }: Speaker, paths: Readonly<Record<string, BfdPathState>>): void =>
+const sendPaths = ({ system }: Speaker, paths: Readonly<Record<string, BfdPathState>>): void =>
   system.send(refTo<BgpCommand>("/speaker/bgp"), { kind: "paths", paths })
-const goodbyes = ({ connections }: FakePeer): string[] =>
+const notifications = ({ connections }: FakePeer): string[] =>
   connections.flatMap(({ messages }) =>
     messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : [])),
   )
@@ -29,23 +29,27 @@ test.serial("a new BFD failure takes only its session down at once, and the sess
   speaker.want(peer("a", watched), peer("b", other))
   await speaker.reached("a", "established")
   await speaker.reached("b", "established")
-  tell(speaker, { a: { losses: 2, up: false } })
-  tell(speaker, { a: { losses: 2, up: true } })
+  sendPaths(speaker, { a: { losses: 2, up: false } })
+  sendPaths(speaker, { a: { losses: 2, up: true } })
   // BFD's thread was restarted and counts anew.
-  tell(speaker, { a: { losses: 0, up: false } })
+  sendPaths(speaker, { a: { losses: 0, up: false } })
   await handled(speaker)
-  t.deepEqual(goodbyes(watched), [], "neither the first word, nor BFD that is not up, nor a smaller number is a loss")
+  t.deepEqual(
+    notifications(watched),
+    [],
+    "neither the first word, nor BFD that is not up, nor a smaller number is a loss",
+  )
 
-  tell(speaker, { a: { losses: 1, up: false } })
-  await until("goodbye", () => goodbyes(watched).length === 1)
-  t.deepEqual(goodbyes(watched), ["Cease/BFD Down"])
+  sendPaths(speaker, { a: { losses: 1, up: false } })
+  await until("goodbye", () => notifications(watched).length === 1)
+  t.deepEqual(notifications(watched), ["Cease/BFD Down"])
   await until("back", () => watched.connections.length === 2 && watched.routes().length === 1)
   await until("report", () => speaker.session("a")?.lastNotification !== undefined)
   await speaker.reached("a", "established")
   t.is(speaker.session("a")?.lastError, "BFD lost the path to the peer; sent NOTIFICATION Cease/BFD Down")
   t.like(speaker.session("a")?.lastNotification, { direction: "sent", code: 6, subcode: 10 })
   t.is(other.connections.length, 1)
-  t.deepEqual(goodbyes(other), [])
+  t.deepEqual(notifications(other), [])
   await speaker.system.stop()
   watched.close()
   other.close()
@@ -56,9 +60,9 @@ test.serial("a BFD failure between two reports still takes the session down", as
   const speaker = startSpeaker()
   speaker.want(peer("a", fake))
   await speaker.reached("a", "established")
-  tell(speaker, { a: { losses: 0, up: true } })
-  tell(speaker, { a: { losses: 1, up: true } })
-  await until("goodbye", () => goodbyes(fake).join() === "Cease/BFD Down")
+  sendPaths(speaker, { a: { losses: 0, up: true } })
+  sendPaths(speaker, { a: { losses: 1, up: true } })
+  await until("goodbye", () => notifications(fake).join() === "Cease/BFD Down")
   await speaker.system.stop()
   t.pass()
   fake.close()
@@ -69,15 +73,15 @@ test.serial("BFD Up ends the wait for the next connection attempt", async (t) =>
   const speaker = startSpeaker({ config: { retry: { firstMs: 3_600_000, maxMs: 3_600_000 } } })
   speaker.want(peer("a", fake))
   await speaker.reached("a", "established")
-  tell(speaker, { a: { losses: 0, up: true } })
+  sendPaths(speaker, { a: { losses: 0, up: true } })
   fake.close()
   for (const { socket } of fake.connections) socket.destroy()
   await speaker.reached("a", "active")
   const again = await startFakePeer({ port: fake.port })
-  tell(speaker, { a: { losses: 1, up: false } })
+  sendPaths(speaker, { a: { losses: 1, up: false } })
   await handled(speaker)
   t.is(again.connections.length, 0, "the next try is in an hour")
-  tell(speaker, { a: { losses: 1, up: true } })
+  sendPaths(speaker, { a: { losses: 1, up: true } })
   await until("connected", () => again.routes().length === 1)
   await speaker.system.stop()
   again.close()
@@ -89,10 +93,10 @@ test.serial("a peer that keeps routes after a NOTIFICATION gets a Hard Reset (RF
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, { gracefulRestart: { seconds: 120 } }))
   await speaker.reached("a", "established")
-  tell(speaker, { a: { losses: 0, up: true } })
-  tell(speaker, { a: { losses: 1, up: false } })
-  await until("goodbye", () => goodbyes(fake).length === 1)
-  t.deepEqual(goodbyes(fake), ["Cease/Hard Reset (Cease/BFD Down)"])
+  sendPaths(speaker, { a: { losses: 0, up: true } })
+  sendPaths(speaker, { a: { losses: 1, up: false } })
+  await until("goodbye", () => notifications(fake).length === 1)
+  t.deepEqual(notifications(fake), ["Cease/Hard Reset (Cease/BFD Down)"])
   await speaker.system.stop()
   fake.close()
 })

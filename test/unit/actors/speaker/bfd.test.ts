@@ -70,14 +70,14 @@ const unnumbered = (address: string): SessionReport => ({
   transport: { remote: { address, port: 179 }, authentication: "none", interface: "eth1" },
 })
 
-async function watching() {
+async function startWithBfd() {
   const it = await speaker()
   await it.change((cluster) => cluster.configure(configured))
   return it
 }
 
 test("the BFD thread gets the peers with a profile, also after a restart", async (t) => {
-  const it = await watching()
+  const it = await startWithBfd()
   const profile = fast.spec
   const wanted = [
     { ...farId, profile },
@@ -122,21 +122,21 @@ test("BFD monitors internal peers single-hop or multihop, VRF peers in their VRF
 })
 
 test("changing the profile updates the BFD session without affecting BGP, and removing it ends the BFD session", async (t) => {
-  const it = await watching()
-  const told = it.bgp.flat().length
+  const it = await startWithBfd()
+  const sentCount = it.bgp.flat().length
   const slow = { ...fast, spec: { receiveInterval: 500 } }
   await it.change((cluster) => cluster.configure({ ...configured, bfdProfiles: [slow] }))
   t.deepEqual(
     it.watched()?.map(({ profile }) => profile),
     [slow.spec, slow.spec],
   )
-  t.is(it.bgp.flat().length, told)
+  t.is(it.bgp.flat().length, sentCount)
   await it.change((cluster) => cluster.configure({ ...configured, peers: [bare] }))
   t.deepEqual(it.watched(), [])
 })
 
 test("a missing profile keeps the previous configuration and marks it stale", async (t) => {
-  const it = await watching()
+  const it = await startWithBfd()
   await it.change((cluster) => cluster.configure({ ...configured, bfdProfiles: [] }))
   const { configuration } = await it.status()
   t.true(configuration.stale)
@@ -148,14 +148,14 @@ test("a missing profile keeps the previous configuration and marks it stale", as
 })
 
 test("the BGP thread gets BFD states on each change and after a restart", async (t) => {
-  const it = await watching()
+  const it = await startWithBfd()
   t.is(it.paths(), undefined)
   await it.bfdReport([report(nearId, "up", 0), report(farId, "down", 0)])
   const first = { far: { losses: 0, up: false }, near: { losses: 0, up: true } }
   t.deepEqual(it.paths(), first)
-  const told = it.bgp.flat().length
+  const sentCount = it.bgp.flat().length
   await it.bfdReport([report(nearId, "up", 0), report(farId, "down", 0)])
-  t.is(it.bgp.flat().length, told)
+  t.is(it.bgp.flat().length, sentCount)
   await it.bfdReport([report(nearId, "down", 1), report(farId, "down", 0)])
   const lost = { ...first, near: { losses: 1, up: false } }
   t.deepEqual(it.paths(), lost)
@@ -164,7 +164,7 @@ test("the BGP thread gets BFD states on each change and after a restart", async 
 })
 
 test("status and metrics have the sessions under MetalLB's names", async (t) => {
-  const it = await watching()
+  const it = await startWithBfd()
   const red = { ...nearId, vrf: "red" }
   await it.bfdReport([report(nearId, "up", 0), report(red, "down", 0), report(farId, "down", 3)])
   t.deepEqual(
@@ -194,14 +194,14 @@ test("status and metrics have the sessions under MetalLB's names", async (t) => 
 })
 
 test("BFD shuts down after BGP", async (t) => {
-  const it = await watching()
-  const asked = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
+  const it = await startWithBfd()
+  const response = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
     it.root,
     (replyTo) => ({ kind: "shutdown", replyTo }),
     5000,
   )
   await it.pass(250)
-  t.true((await asked).ok)
+  t.true((await response).ok)
   t.is(it.bgp.flat().at(-1)?.kind, "shutdown")
   t.is(it.bfd.flat().at(-1)?.kind, "shutdown")
 })

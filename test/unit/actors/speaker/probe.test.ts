@@ -4,7 +4,7 @@ import { endpoints, service } from "../../../support/announcer/facts.ts"
 import { type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
 /** The observer of the harness answers at once, and has seen nothing. */
-const ask = ({ system, root }: Speaker, key: string): Promise<unknown> =>
+const requestProbe = ({ system, root }: Speaker, key: string): Promise<unknown> =>
   system.ask<ProbeCommand, ProbeReply>(
     root,
     (replyTo) => ({ kind: "ask", service: key, probeNames: ["ingress"], replyTo }),
@@ -20,7 +20,7 @@ test("the probe thread runs on demand and gets only one Service", async (t) => {
   })
   t.deepEqual(it.observer, [])
 
-  const first = ask(it, "default/web")
+  const first = requestProbe(it, "default/web")
   await it.quiet()
   t.is(it.observer.length, 1)
   t.like(it.observer[0]?.[0], {
@@ -36,9 +36,9 @@ test("the probe thread runs on demand and gets only one Service", async (t) => {
     value: { kind: "observed", observations: { service: "default/web", node: "charlie" } },
   })
 
-  t.like(await ask(it, "default/other"), { ok: true, value: { kind: "unknown-service" } })
+  t.like(await requestProbe(it, "default/other"), { ok: true, value: { kind: "unknown-service" } })
   await it.pass(60_000)
-  void ask(it, "default/web")
+  void requestProbe(it, "default/web")
   await it.quiet()
   t.is(it.observer.length, 2)
 })

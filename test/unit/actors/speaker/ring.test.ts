@@ -24,8 +24,8 @@ interface Ring {
   readonly sim: Simulator
   /** What each living host answers for. */
   readonly tables: Map<string, readonly string[]>
-  /** Every table that was told: who, and what. */
-  readonly told: { readonly host: string; readonly ips: readonly string[] }[]
+  /** Every table that was published: who, and what. */
+  readonly published: { readonly host: string; readonly ips: readonly string[] }[]
   readonly systems: Map<string, System>
   start(host: string, secretKey?: string): void
   die(host: string): void
@@ -41,23 +41,23 @@ function ring(seed: number): Ring {
   cluster.putSpeakerPods(pods(...hosts.map(addressOf)))
   for (const [i, address] of addresses.entries()) put(cluster, `web-${i}`, address)
   const tables = new Map<string, readonly string[]>()
-  const told: { host: string; ips: readonly string[] }[] = []
+  const published: { host: string; ips: readonly string[] }[] = []
   const systems = new Map<string, System>()
 
   const table = (host: string): ThreadEntry<Layer2Command> => {
-    const heard: Layer2Command[] = []
+    const received: Layer2Command[] = []
     const actor: Actor<unknown, unknown, Layer2Command> = {
       kind: "table",
       start: () => void tables.set(host, []),
       receive(_, message) {
         if (message.kind !== "table" || isVersionCheck(message)) return
-        heard.push(message)
+        received.push(message)
         const ips =
-          tablesAfter(heard)
+          tablesAfter(received)
             .at(-1)
             ?.entries.map(({ ip }) => ip) ?? []
         tables.set(host, ips)
-        told.push({ host, ips })
+        published.push({ host, ips })
       },
     }
     return { kind: "inline", actor, config: undefined }
@@ -72,7 +72,7 @@ function ring(seed: number): Ring {
   return {
     sim,
     tables,
-    told,
+    published,
     systems,
     start(host, secretKey = "hush") {
       const environment = sim.environment(host, { addresses: [addressOf(host)] })
@@ -112,18 +112,18 @@ test("each address has one speaker, fails over when it dies, and fails back when
     const it = ring(seed)
     for (const host of hosts) it.start(host)
     await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
-    for (const { host, ips } of it.told) {
+    for (const { host, ips } of it.published) {
       const wrong = ips.filter((ip) => ["charlie", "charlie", "bravo", "alpha"][addresses.indexOf(ip)] !== host)
       t.deepEqual(wrong, [], `seed ${seed}: nobody answered for another, not even for a moment`)
     }
 
-    const before = it.told.length
+    const before = it.published.length
     it.die("charlie")
     await it.sim.runUntil(() => it.led("bravo", "bravo", "bravo", "alpha"), { withinMs: 30_000 })
 
     it.start("charlie")
     await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 30_000 })
-    for (const { host, ips } of it.told.slice(before)) {
+    for (const { host, ips } of it.published.slice(before)) {
       if (host === "bravo") t.true(ips.includes("192.0.2.12"), `seed ${seed}: bravo's own stayed`)
       if (host === "alpha") t.true(ips.includes("192.0.2.13"), `seed ${seed}: alpha's own stayed`)
       if (host === "charlie") t.false(ips.includes("192.0.2.12"), `seed ${seed}: charlie came back knowing the others`)
@@ -136,10 +136,10 @@ test("a gossip thread crash on one node moves no address", async (t) => {
     const it = ring(seed)
     for (const host of hosts) it.start(host)
     await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
-    const before = it.told.length
+    const before = it.published.length
     t.true(await it.systems.get("charlie")?.kill("/speaker/cluster"))
     await it.sim.runFor(60_000)
-    t.is(it.told.length, before, `seed ${seed}`)
+    t.is(it.published.length, before, `seed ${seed}`)
     t.true(it.led("charlie", "charlie", "bravo", "alpha"))
   }
 })
@@ -169,7 +169,7 @@ async function rotatingRing(seed: number) {
   const it = ring(seed)
   for (const host of hosts) it.start(host)
   await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
-  const tablesBefore = it.told.length
+  const tablesBefore = it.published.length
   const { timers } = it.sim.environment("clock", { addresses: ["10.0.1.1"] })
   for (const system of it.systems.values()) {
     const speaker = refTo<SpeakerMessage>("/speaker")
@@ -188,7 +188,7 @@ test("a rotation of the gossip key moves no address, survives a thread restart, 
     await it.sim.runFor(300_000)
     t.true(await it.systems.get("charlie")?.kill("/speaker/cluster"))
     await it.sim.runFor(60_000)
-    t.is(it.told.length, it.tablesBefore, `seed ${seed}`)
+    t.is(it.published.length, it.tablesBefore, `seed ${seed}`)
     it.die("charlie")
     it.start("charlie", "hush")
     await it.sim.runFor(60_000)

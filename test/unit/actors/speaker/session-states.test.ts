@@ -8,16 +8,16 @@ test("session objects show up and down within a second and connection attempts e
   t.teardown(() => it.system.stop())
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
   const sets = it.cluster.sessionStateSets
-  const said = () => [...(sets.at(-1)?.sessions ?? [])].map(([name, { bgpStatus }]) => `${name} ${bgpStatus}`).join()
-  const told = (...sessions: readonly SessionReport[]) => it.bgpReport({ kind: "bgp-report", sessions })
+  const written = () => [...(sets.at(-1)?.sessions ?? [])].map(([name, { bgpStatus }]) => `${name} ${bgpStatus}`).join()
+  const sendReport = (...sessions: readonly SessionReport[]) => it.bgpReport({ kind: "bgp-report", sessions })
   await it.pass(1_000)
-  t.is(said(), "router Idle")
+  t.is(written(), "router Idle")
   t.is(sets.at(-1)?.nodeName, "charlie")
 
-  await told(report("router", { state: "connect" }))
+  await sendReport(report("router", { state: "connect" }))
   await it.pass(9_000)
   t.is(sets.length, 1, "not yet")
-  await told(report("router", { state: "active", lastError: "refused" }))
+  await sendReport(report("router", { state: "active", lastError: "refused" }))
   await it.pass(1_000)
   t.deepEqual(sets.at(-1)?.sessions.get("router"), {
     peer: "10.0.0.254",
@@ -27,18 +27,18 @@ test("session objects show up and down within a second and connection attempts e
   })
   t.is(sets.length, 2)
 
-  await told(report("router", { state: "established", sinceMs: 5_000, prefixesSent: 1 }))
+  await sendReport(report("router", { state: "established", sinceMs: 5_000, prefixesSent: 1 }))
   await it.pass(1_000)
   t.like(sets.at(-1)?.sessions.get("router"), { bgpStatus: "Established", establishedSinceMs: 5_000 })
   for (let prefixesSent = 2; prefixesSent < 50; prefixesSent++) {
-    await told(report("router", { state: "established", sinceMs: 5_000, prefixesSent }))
+    await sendReport(report("router", { state: "established", sinceMs: 5_000, prefixesSent }))
   }
   await it.pass(30_000)
   t.is(sets.length, 3, "prefixes are not in it")
 
-  await told()
+  await sendReport()
   await it.pass(2_000)
-  t.is(said(), "router Idle", "wanted, and nothing known of it")
+  t.is(written(), "router Idle", "wanted, and nothing known of it")
   await it.change((cluster) =>
     cluster.configure({
       ...plain,
@@ -46,5 +46,5 @@ test("session objects show up and down within a second and connection attempts e
     }),
   )
   await it.pass(2_000)
-  t.is(said(), "other Idle")
+  t.is(written(), "other Idle")
 })

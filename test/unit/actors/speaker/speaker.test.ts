@@ -24,7 +24,7 @@ async function announcing(): Promise<Speaker> {
 const prefixes = (it: Speaker) =>
   it.peers()?.map(({ name, routes }) => [name, ...routes.flatMap((group) => group.prefixes)])
 const all = ["router", "192.0.2.10/32", "192.0.2.11/32", "192.0.2.12/32", "192.0.2.13/32"]
-const sentences = (it: Speaker, name: string) =>
+const eventMessages = (it: Speaker, name: string) =>
   it.cluster.events.filter(({ key }) => key === `default/${name}`).map(({ reason, message }) => `${reason}: ${message}`)
 const assigned = (protocol: string) => `nodeAssigned: announcing from node "charlie" with protocol "${protocol}"`
 
@@ -42,8 +42,8 @@ test("a speaker answers for the addresses that it leads, and advertises all by B
     port: 179,
     holdSeconds: 90,
   })
-  t.deepEqual(sentences(it, "web"), [assigned("bgp"), assigned("layer2")])
-  t.deepEqual(sentences(it, "mail"), [assigned("bgp")])
+  t.deepEqual(eventMessages(it, "web"), [assigned("bgp"), assigned("layer2")])
+  t.deepEqual(eventMessages(it, "mail"), [assigned("bgp")])
   t.true(it.cluster.events.every(({ component, type }) => component === "metallb-speaker" && type === "Normal"))
   t.deepEqual(
     it.logged("service has IP, announcing").filter(({ service }) => service === "default/web"),
@@ -109,7 +109,7 @@ test("the successor's table has the address when the members message has been ha
   await it.members(member("alpha", "dead"), "bravo", "charlie")
   t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.13"])
   t.is(it.layer2.flat().length, before + 1, "one table, and nothing else")
-  t.is(sentences(it, "dns").at(-1), assigned("layer2"))
+  t.is(eventMessages(it, "dns").at(-1), assigned("layer2"))
 })
 
 test("a suspect member stays the leader", async (t) => {
@@ -277,7 +277,7 @@ test("missing selected interfaces give an Event and a nominal announcement witho
     cluster.configure({ ...plain, l2Advertisements: [l2Named("l2", { interfaces: ["eth7"] })] }),
   )
   t.deepEqual(it.addresses(), [])
-  t.deepEqual(sentences(it, "web").slice(-2), [
+  t.deepEqual(eventMessages(it, "web").slice(-2), [
     assigned("layer2"),
     `announceFailed: the interfaces specified by LB IP "192.0.2.10" doesn't exist in assigned node "charlie" with protocol "layer2"`,
   ])
@@ -352,9 +352,9 @@ test("a problem is logged once, with MetalLB's message", async (t) => {
   })
   await it.change((cluster) => cluster.putNode(node("charlie", { networkUnavailable: true })))
   await it.members("alpha", "bravo", member("charlie"), "delta")
-  const complaints = it.lines.filter(({ level }) => level === "warn" || level === "error")
+  const warnings = it.lines.filter(({ level }) => level === "warn" || level === "error")
   const of = (service: string) =>
-    complaints
+    warnings
       .filter(({ fields }) => fields["service"] === service)
       .map(({ level, message, fields }) => [level, message, fields["reason"]])
   t.deepEqual(of("default/api"), [["error", "invalid IP allocated by controller", undefined]])
@@ -427,7 +427,7 @@ for (const path of paths) {
   })
 }
 
-for (const [what, fault] of [
+for (const [what, error] of [
   ["BGP peers", "desiredSessionStates"],
   ["status objects", "desiredServiceStatuses"],
 ] as const) {
@@ -435,7 +435,7 @@ for (const [what, fault] of [
     const late: number[] = []
     for (let offsetMs = 0; offsetMs < 6_000; offsetMs += 1_200) {
       const it = await speaker()
-      it.cluster[fault] = () => {
+      it.cluster[error] = () => {
         throw new TypeError("by the test")
       }
       await it.change((cluster) => {
@@ -463,7 +463,7 @@ test("repeated kills of the BGP thread do not delay a take-over", async (t) => {
   await it.change((cluster) => put(cluster, "dns", "192.0.2.13"))
   await it.members("alpha", "bravo", "charlie")
   await it.pass(30_000)
-  for (let life = 0; life < 5; life++) {
+  for (let incarnation = 0; incarnation < 5; incarnation++) {
     await it.kill("/speaker/bgp")
     await it.pass(700)
   }
@@ -485,8 +485,8 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
   const joined = () => it.gossip.at(-1)?.some(({ kind }) => kind === "peers")
   await it.pass(10_000)
   t.false(joined(), "MetalLB's speakers would leave their addresses to this one, which announces nothing")
-  const why = "this speaker has not joined all other speakers yet; waiting for"
-  t.is(it.logged(`${why} a valid configuration`).length, 1)
+  const reason = "this speaker has not joined all other speakers yet; waiting for"
+  t.is(it.logged(`${reason} a valid configuration`).length, 1)
   t.regex(
     summarize(speakerChecks([await it.status()])).failed.join(),
     /charlie: The speaker has not joined gossip yet\. It is waiting for a valid/,
@@ -640,13 +640,13 @@ test("the status has the reasons, and the metrics have the counts", async (t) =>
 test("at shutdown, gossip leaves, BGP closes, and the table stays unchanged", async (t) => {
   const it = await announcing()
   const layer2 = it.layer2.flat().length
-  const asked = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
+  const response = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
     it.root,
     (replyTo) => ({ kind: "shutdown", replyTo }),
     5000,
   )
   await it.pass(250)
-  t.deepEqual(await asked, { ok: true, value: { kind: "shut-down" } })
+  t.deepEqual(await response, { ok: true, value: { kind: "shut-down" } })
   t.is(it.gossip.flat().at(-1)?.kind, "leave")
   t.is(it.bgp.flat().at(-1)?.kind, "shutdown")
   await it.pass(60_000)
@@ -658,13 +658,13 @@ test("a graceful shutdown does not wait for dead actors", async (t) => {
   const it = await announcing()
   await it.system.kill("/speaker/cluster")
   await it.system.kill("/speaker/bgp")
-  const asked = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
+  const response = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
     it.root,
     (replyTo) => ({ kind: "shutdown", replyTo }),
     300,
   )
   await it.pass(300)
-  t.true((await asked).ok)
+  t.true((await response).ok)
 })
 
 test("no Service is lost if the initial list exceeds a default mailbox", async (t) => {

@@ -5,7 +5,7 @@ import { custom, embeddedCluster, ours } from "../../../support/kubernetes/clien
 import { member, speaker } from "../../../support/speaker/harness.ts"
 
 /** `default/web@charlie eth0` for each, sorted. */
-const said = (server: EmbeddedApi, kind: string) =>
+const summarize = (server: EmbeddedApi, kind: string) =>
   custom(server, kind)
     .map((object) => {
       const { node, serviceNamespace, serviceName, interfaces, peers } = objectAt(object, "status")
@@ -61,25 +61,25 @@ test("two speakers write status objects with leader and peers, and restore delet
   if (alpha === undefined || charlie === undefined) return t.fail()
   t.teardown(() => Promise.all(speakers.map(({ system }) => system.stop())))
   /** The API server's time goes by itself, the speakers' does not. */
-  const eventually = async (holds: () => boolean, hoped: string) => {
+  const eventually = async (holds: () => boolean, expected: string) => {
     const passing = async () => {
       for (const one of speakers) await one.pass(500)
     }
     for (const deadline = performance.now() + 30_000; !holds(); await passing()) {
-      if (performance.now() > deadline) throw new Error(`still not: ${hoped}`)
+      if (performance.now() > deadline) throw new Error(`still not: ${expected}`)
       await new Promise((resolve) => setTimeout(resolve, 5))
     }
   }
-  const everybody = async (...members: readonly string[]) => {
+  const setMembers = async (...members: readonly string[]) => {
     for (const one of speakers) {
       await one.members(...members)
       await one.pass(2000)
     }
   }
-  await everybody(...nodes)
+  await setMembers(...nodes)
 
-  const layer2 = () => said(server, "ServiceL2Status")
-  const bgp = () => said(server, "ServiceBGPStatus")
+  const layer2 = () => summarize(server, "ServiceL2Status")
+  const bgp = () => summarize(server, "ServiceBGPStatus")
   await eventually(() => layer2() === "default/web@charlie", "the leader's")
   await eventually(() => bgp() === "default/web@alpha router; default/web@charlie router", "one of each node")
   const state = (name: string) => custom(server, "ConfigurationState").find(({ metadata }) => metadata.name === name)
@@ -96,7 +96,7 @@ test("two speakers write status objects with leader and peers, and restore delet
   await alpha.members("alpha", member("charlie", "dead"))
   await eventually(() => layer2() === "default/web@alpha", "alpha leads, and what charlie left is gone")
   await charlie.members(member("alpha"), member("charlie", "left"))
-  await everybody(...nodes)
+  await setMembers(...nodes)
   await eventually(() => layer2() === "default/web@charlie", "back")
 
   for (const [kind, plural, now] of [

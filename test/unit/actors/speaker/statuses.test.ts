@@ -7,7 +7,10 @@ import { member, plain, put, type Speaker, speaker } from "../../../support/spea
 // 192.0.2.10 is led by charlie, which is this node; .13 by alpha, then charlie.
 
 /** Every set of that kind that the API was told, in order; each may be a little late. */
-async function told(it: Speaker, kind: DesiredServiceStatuses["kind"]): Promise<Record<string, readonly string[]>[]> {
+async function desiredStatuses(
+  it: Speaker,
+  kind: DesiredServiceStatuses["kind"],
+): Promise<Record<string, readonly string[]>[]> {
   await it.pass(1000)
   return it.cluster.serviceStatusSets
     .filter((set) => set.kind === kind && set.nodeName === "charlie")
@@ -26,30 +29,34 @@ async function announcing(): Promise<Speaker> {
 
 test("ServiceL2Status has the leader and interfaces, and is written only on changes", async (t) => {
   const it = await announcing()
-  t.deepEqual(await told(it, "layer2"), [{ "default/web": [] }], "all interfaces, and nothing said before gossip had")
+  t.deepEqual(
+    await desiredStatuses(it, "layer2"),
+    [{ "default/web": [] }],
+    "all interfaces, and nothing said before gossip had",
+  )
   await it.members(member("alpha", "dead"), "bravo", "charlie")
-  t.deepEqual((await told(it, "layer2")).at(-1), { "default/web": [], "default/dns": [] }, "moved here")
+  t.deepEqual((await desiredStatuses(it, "layer2")).at(-1), { "default/web": [], "default/dns": [] }, "moved here")
   await it.members("alpha", "bravo", "charlie")
-  t.deepEqual((await told(it, "layer2")).at(-1), { "default/web": [] }, "and back")
+  t.deepEqual((await desiredStatuses(it, "layer2")).at(-1), { "default/web": [] }, "and back")
 
   const some = l2Named("l2", { interfaces: ["eth1", "eth0"] })
   await it.layer2Report({ interfaces: ["eth0"] })
   await it.change((cluster) => cluster.configure({ ...plain, l2Advertisements: [some] }))
-  t.deepEqual((await told(it, "layer2")).at(-1), { "default/web": ["eth0", "eth1"] })
-  const before = (await told(it, "layer2")).length
+  t.deepEqual((await desiredStatuses(it, "layer2")).at(-1), { "default/web": ["eth0", "eth1"] })
+  const before = (await desiredStatuses(it, "layer2")).length
   await it.change((cluster) => {
     put(cluster, "web", "192.0.2.10", { annotations: { other: "thing" } })
     cluster.configure({ ...plain, l2Advertisements: [some], namespaces: [{ name: "new", labels: {} }] })
   })
   await it.pass(60_000)
-  t.is((await told(it, "layer2")).length, before)
+  t.is((await desiredStatuses(it, "layer2")).length, before)
   await it.layer2Report({ interfaces: ["eth7"] })
-  t.deepEqual((await told(it, "layer2")).at(-1), {}, "none of the interfaces is here: nothing is answered")
+  t.deepEqual((await desiredStatuses(it, "layer2")).at(-1), {}, "none of the interfaces is here: nothing is answered")
 })
 
 test("ServiceBGPStatus lists the peers that get a prefix of the Service", async (t) => {
   const it = await announcing()
-  t.deepEqual((await told(it, "bgp")).at(-1), { "default/web": ["router"], "default/dns": ["router"] })
+  t.deepEqual((await desiredStatuses(it, "bgp")).at(-1), { "default/web": ["router"], "default/dns": ["router"] })
   const peers = ["tor-b", "tor-a", "away"].map((name, i) =>
     peerNamed(name, {
       myASN: 64500,
@@ -66,13 +73,20 @@ test("ServiceBGPStatus lists the peers that get a prefix of the Service", async 
     cluster.changeService("default/web", { labels: { app: "web" } })
     cluster.configure({ ...plain, peers, bgpAdvertisements })
   })
-  t.deepEqual((await told(it, "bgp")).at(-1), { "default/web": ["tor-a", "tor-b"], "default/dns": ["tor-b"] })
+  t.deepEqual((await desiredStatuses(it, "bgp")).at(-1), {
+    "default/web": ["tor-a", "tor-b"],
+    "default/dns": ["tor-b"],
+  })
 
   await it.change((cluster) => put(cluster, "dns", "192.0.2.10"))
   const both = ["tor-a", "tor-b"]
-  t.deepEqual((await told(it, "bgp")).at(-1), { "default/web": both, "default/dns": both }, "they share a prefix")
+  t.deepEqual(
+    (await desiredStatuses(it, "bgp")).at(-1),
+    { "default/web": both, "default/dns": both },
+    "they share a prefix",
+  )
   await it.change((cluster) => cluster.configure({ ...plain, peers: [], bgpAdvertisements }))
-  t.deepEqual((await told(it, "bgp")).at(-1), {}, "nobody to give it to")
+  t.deepEqual((await desiredStatuses(it, "bgp")).at(-1), {}, "nobody to give it to")
 })
 
 test("a restarted announcer deletes no status object", async (t) => {
@@ -164,13 +178,13 @@ test("a password from a Secret reaches only its own session", async (t) => {
   await it.change((cluster) => cluster.configure({ ...plain, peers, passwordSecrets: [] }))
   t.is(sessions().get("tor")?.password, "correct horse", "a Secret that is gone is a fault: what was in force stays")
   t.regex(it.cluster.configurationReports.get("speaker-charlie")?.condition.message ?? "", /secret ref not found/)
-  const said = JSON.stringify([it.lines, it.events(), await it.status(), await it.metrics()])
-  t.false(said.includes("hush") || said.includes("correct horse"))
+  const output = JSON.stringify([it.lines, it.events(), await it.status(), await it.metrics()])
+  t.false(output.includes("hush") || output.includes("correct horse"))
 })
 
 test("statuses are written in time during a stream of new Services", async (t) => {
   const it = await announcing()
-  await told(it, "layer2")
+  await desiredStatuses(it, "layer2")
   for (let i = 0; i < 60; i++) {
     await it.change((cluster) => put(cluster, `new-${i}`, `192.0.2.${100 + i}`))
     await it.pass(100)

@@ -64,9 +64,9 @@ test("a gossip tick reaches at most three other members, including recently dead
   const harness = new Harness().with("b", "c", "d", "e", "f")
   harness.receive({ kind: "dead", node: "d", incarnation: 1, from: "d" })
   harness.receive({ kind: "dead", node: "e", incarnation: 1, from: "b" })
-  const told = new Set<string>()
+  const recipients = new Set<string>()
   const ticks = (count: number) => {
-    told.clear()
+    recipients.clear()
     for (let i = 0; i < count; i++) {
       harness
         .quiet()
@@ -74,14 +74,14 @@ test("a gossip tick reaches at most three other members, including recently dead
         .timer("gossip")
       const sent = harness.sent()
       t.true(sent.length <= 3)
-      for (const { to } of sent) told.add(to)
+      for (const { to } of sent) recipients.add(to)
     }
   }
   ticks(40)
-  t.deepEqual([...told].sort(), [at("b"), at("c"), at("e"), at("f")])
+  t.deepEqual([...recipients].sort(), [at("b"), at("c"), at("e"), at("f")])
   harness.after(30_001)
   ticks(40)
-  t.deepEqual([...told].sort(), [at("b"), at("c"), at("f")])
+  t.deepEqual([...recipients].sort(), [at("b"), at("c"), at("f")])
 })
 
 test("nothing is sent while the broadcast queue is empty", (t) => {
@@ -203,14 +203,14 @@ test("joining: only missing peers are contacted, four at a time", (t) => {
 test("joining: new peers are added to the current round, and no pending peer is lost", (t) => {
   const peers = (...names: readonly string[]) => ({ kind: "peers", peers: names.map(peer) }) as const
   const harness = new Harness().put(peers("b", "c", "d", "e", "f"))
-  const asked = harness.of("open")
+  const opened = harness.of("open")
   const to = () => harness.of("open").map(({ to }) => to)
-  t.is(asked.length, 4)
+  t.is(opened.length, 4)
   harness.put(peers("b", "c", "d", "e", "f", "g"))
   const answerOf = (i: number) => {
     const nodes = [tableEntry(["b", "c"][i] ?? "")]
     const message = { kind: "push-pull", join: true, nodes, userState: new Uint8Array() } as const
-    harness.put({ kind: "reply", exchange: asked[i]?.exchange ?? "", message })
+    harness.put({ kind: "reply", exchange: opened[i]?.exchange ?? "", message })
   }
   answerOf(0)
   t.deepEqual(to(), [peer("f")])
@@ -272,9 +272,9 @@ test("a name that is too long for a node is dropped, even if it fits a packet", 
   ]) {
     const packet = encodePacket(encodeMessage(message), { label: new Uint8Array(), compress: true, checksum: false })
     t.true(packet.length < limits.packetBytes)
-    const heard = decodePacket(packet, { label: new Uint8Array(), keys: [] })
-    if (!heard.ok) return t.fail(heard.error.kind)
-    harness.put({ kind: "packet", messages: heard.value.messages, from: peer("c") })
+    const decoded = decodePacket(packet, { label: new Uint8Array(), keys: [] })
+    if (!decoded.ok) return t.fail(decoded.error.kind)
+    harness.put({ kind: "packet", messages: decoded.value.messages, from: peer("c") })
     t.deepEqual(
       harness.of("refused").map(({ what }) => what),
       ["name-too-long"],

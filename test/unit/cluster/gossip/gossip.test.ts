@@ -27,7 +27,7 @@ interface Line {
 }
 interface Node {
   readonly ref: ActorRef<GossipMessage>
-  readonly heard: Members[]
+  readonly updates: Members[]
   port(): number
   names(): string[]
 }
@@ -45,12 +45,12 @@ function ring(t: ExecutionContext) {
 
   async function node(config: GossipConfig): Promise<Node> {
     const id = `${config.name}-${++count}`
-    const heard: Members[] = []
+    const updates: Members[] = []
     const listener: Actor<null, null, Members> = {
       kind: "listener",
       start: () => null,
       receive(state, message) {
-        heard.push(message)
+        updates.push(message)
         return state
       },
     }
@@ -58,26 +58,26 @@ function ring(t: ExecutionContext) {
     const ref = system.spawn({ id, actor: gossipActor, config: structuredClone(config), restart: "temporary" })
     system.send(ref, { kind: "subscribe", subscriber })
     await until(
-      () => heard.length > 0,
+      () => updates.length > 0,
       () => `${config.name} started`,
     )
-    const last = () => heard.at(-1)?.members ?? []
+    const last = () => updates.at(-1)?.members ?? []
     return {
       ref,
-      heard,
+      updates,
       port: () => last().find(({ name }) => name === config.name)?.port ?? 0,
       names: () => last().flatMap(({ name, state }) => (state === "alive" ? [name] : [])),
     }
   }
 
   async function counters(of: Node): Promise<GossipCounters> {
-    const asked = await system.ask<GossipMessage, GossipCounters>(
+    const response = await system.ask<GossipMessage, GossipCounters>(
       of.ref,
       (replyTo) => ({ kind: "counters", replyTo }),
       20_000,
     )
-    if (!asked.ok) throw new Error(asked.error.kind)
-    return asked.value
+    if (!response.ok) throw new Error(response.error.kind)
+    return response.value
   }
   return { system, lines, node, counters }
 }
@@ -99,7 +99,7 @@ for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
       await node({ ...base, ...security, name: "b" }),
       await node({ ...base, ...security, name: "c" }),
     ]
-    t.deepEqual(a.heard[0], {
+    t.deepEqual(a.updates[0], {
       kind: "members",
       members: [{ name: "a", address: "127.0.0.1", port: a.port(), state: "alive" }],
     })
@@ -114,7 +114,7 @@ for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
     )
     t.true(left.ok)
     const stateOf = (seen: Node, name: string) =>
-      seen.heard.at(-1)?.members.find((member) => member.name === name)?.state
+      seen.updates.at(-1)?.members.find((member) => member.name === name)?.state
     await until(
       () => stateOf(a, "c") === "left" && stateOf(b, "c") === "left",
       () => "left",
@@ -126,13 +126,13 @@ for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
       () => "dead",
     )
     t.true(
-      a.heard.some(({ members }) => members.some(({ state }) => state === "suspect")),
+      a.updates.some(({ members }) => members.some(({ state }) => state === "suspect")),
       "suspicion is told too",
     )
 
-    const said = (message: string) => lines.filter((line) => line.message === message)
+    const logged = (message: string) => lines.filter((line) => line.message === message)
     t.true(
-      said("node event - forcing sync").some(
+      logged("node event - forcing sync").some(
         ({ level, fields }) =>
           level === "info" &&
           fields["node event"] === "NodeLeave" &&
@@ -140,10 +140,10 @@ for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
           fields["node addr"] === "127.0.0.1",
       ),
     )
-    t.true(said("memberlist join successfully").some(({ fields }) => fields["number of other nodes"] === 1))
-    t.is(said("leaving memberlist cluster").length, 1)
-    t.is(said("left memberlist cluster")[0]?.fields["error"], null)
-    t.is(said("no ml-secret-key set, memberlist traffic will not be encrypted").length > 0, secretKey === undefined)
+    t.true(logged("memberlist join successfully").some(({ fields }) => fields["number of other nodes"] === 1))
+    t.is(logged("leaving memberlist cluster").length, 1)
+    t.is(logged("left memberlist cluster")[0]?.fields["error"], null)
+    t.is(logged("no ml-secret-key set, memberlist traffic will not be encrypted").length > 0, secretKey === undefined)
     t.false(JSON.stringify(lines).includes(secretKey ?? "no such text"))
   })
 }

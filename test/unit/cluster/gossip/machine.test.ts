@@ -51,14 +51,14 @@ const loopback = parseIp("127.0.0.1")
 if (!loopback) throw new Error("an address")
 const vsn = versionBytes
 
-function begin(port = 7946): State {
+function startState(port = 7946): State {
   const advertise = { address: loopback as NonNullable<typeof loopback>, port }
   const fresh = initialState({ name: SELF, advertise, settings: profiles.lan, overheadBytes: 0 })
   return step(fresh, { kind: "start" }, 0, fixedRandom(1))[0]
 }
 
 const from = { address: "127.0.0.9", port: 7946 }
-const packet = (heard: PacketMessage): Event => ({ kind: "packet", messages: [heard], from })
+const packet = (incoming: PacketMessage): Event => ({ kind: "packet", messages: [incoming], from })
 const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078")): PacketMessage => ({
   kind: "alive",
   node,
@@ -68,14 +68,15 @@ const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078"
   meta: undefined,
   vsn,
 })
-const hear = (state: State, heard: PacketMessage, nowMs = 0) => step(state, packet(heard), nowMs, fixedRandom(7))
+const receive = (state: State, incoming: PacketMessage, nowMs = 0) =>
+  step(state, packet(incoming), nowMs, fixedRandom(7))
 
 /** Self, p, q, r and s, and x as the recording says it was. */
-function ringFor({ id, before, message: heard }: Transition): State {
+function ringFor({ id, before, message: incoming }: Transition): State {
   const others = id.includes("ring-of-3") ? ["p"] : ["p", "q", "r", "s"]
   const aboutSelf = id.startsWith("self")
-  let state = begin(aboutSelf ? ((heard["Port"] as number | undefined) ?? before?.port) : 7946)
-  for (const name of others) [state] = hear(state, aliveMessage(name, 1))
+  let state = startState(aboutSelf ? ((incoming["Port"] as number | undefined) ?? before?.port) : 7946)
+  for (const name of others) [state] = receive(state, aliveMessage(name, 1))
   if (aboutSelf && before) {
     const self: Node = {
       ...(state.nodes.get(SELF) as Node),
@@ -87,11 +88,11 @@ function ringFor({ id, before, message: heard }: Transition): State {
     return { ...state, nodes: new Map([...state.nodes, [SELF, self]]), incarnation: 5, leaving, queue: [] }
   }
   if (before) {
-    ;[state] = hear(state, aliveMessage("x", 5))
+    ;[state] = receive(state, aliveMessage("x", 5))
     const accusation = { node: "x", incarnation: 5 }
-    if (before.state === "suspect") [state] = hear(state, { kind: "suspect", from: "p", ...accusation })
-    if (before.state === "dead") [state] = hear(state, { kind: "dead", from: "p", ...accusation })
-    if (before.state === "left") [state] = hear(state, { kind: "dead", from: "x", ...accusation })
+    if (before.state === "suspect") [state] = receive(state, { kind: "suspect", from: "p", ...accusation })
+    if (before.state === "dead") [state] = receive(state, { kind: "dead", from: "p", ...accusation })
+    if (before.state === "left") [state] = receive(state, { kind: "dead", from: "x", ...accusation })
   }
   return { ...state, queue: [] }
 }
@@ -127,23 +128,23 @@ const refusedByUs = ["vsn/unknown/alive-no-vsn", "vsn/unknown/alive-3-byte-vsn"]
 let sequence: State | undefined
 const names = new Map<string, number>()
 for (const transition of vectors.stateMachine.transitions) {
-  const { id, before, after, message: heard, broadcasts, events, healthScoreAfter, confirmationsAfter } = transition
+  const { id, before, after, message: incoming, broadcasts, events, healthScoreAfter, confirmationsAfter } = transition
   const times = (names.get(id) ?? 0) + 1
   names.set(id, times)
   // The rows of a sequence go on from one another: run them while collecting the tests, in order.
   const start = id.includes("/sequence/") ? (sequence ??= ringFor(transition)) : ringFor(transition)
-  const event: Event = heard.pushPullEntry
+  const event: Event = incoming.pushPullEntry
     ? {
         kind: "request",
         exchange: "in/1",
         message: {
           kind: "push-pull",
           join: false,
-          nodes: [body(heard.pushPullEntry) as unknown as PushPullNode],
+          nodes: [body(incoming.pushPullEntry) as unknown as PushPullNode],
           userState: new Uint8Array(),
         },
       }
-    : packet(message(heard))
+    : packet(message(incoming))
   const [end, effects] = step(start, event, 0, fixedRandom(7))
   if (sequence && id.includes("/sequence/")) sequence = { ...end, queue: [] }
 
@@ -168,13 +169,13 @@ for (const transition of vectors.stateMachine.transitions) {
 
 for (const { id, ok, remote } of vectors.stateMachine.protocolCheck) {
   test(`versions of a push/pull: ${id}`, (t) => {
-    let state = begin()
-    for (const name of ["p", "q"]) [state] = hear(state, aliveMessage(name, 1))
-    const stranger = { ...(body(remote) as unknown as PushPullNode), addr: bytes("7f000001") }
+    let state = startState()
+    for (const name of ["p", "q"]) [state] = receive(state, aliveMessage(name, 1))
+    const unknownNode = { ...(body(remote) as unknown as PushPullNode), addr: bytes("7f000001") }
     const table: Event = {
       kind: "request",
       exchange: "in/1",
-      message: { kind: "push-pull", join: true, nodes: [stranger], userState: new Uint8Array() },
+      message: { kind: "push-pull", join: true, nodes: [unknownNode], userState: new Uint8Array() },
     }
     const [, effects] = step(state, table, 0, fixedRandom(7))
     const refused = effects.some((effect) => effect.kind === "refused" && effect.what === "incompatible-versions")
@@ -189,10 +190,10 @@ for (const { id, ok, remote } of vectors.stateMachine.protocolCheck) {
 }
 
 test("a step does not mutate the previous state", (t) => {
-  const before = begin()
+  const before = startState()
   const nodes = new Map(before.nodes)
   const ring = [...before.ring]
-  hear(before, aliveMessage("x", 1))
+  receive(before, aliveMessage("x", 1))
   t.deepEqual([...before.nodes], [...nodes])
   t.deepEqual(before.ring, ring)
 })

@@ -13,7 +13,7 @@ const mac = "02:00:00:00:00:0a"
 const eth0 = interfaceTag("eth0")
 const subnet = (prefix: string, name = eth0) => ({ interface: name, prefix })
 
-const marks: readonly (readonly [string, NodeMeta])[] = [
+const examples: readonly (readonly [string, NodeMeta])[] = [
   ["nothing said yet", { version: 2, macs: [] }],
   ["MACs", { version: 2, macs: [mac, "ff:ff:ff:ff:ff:fe"] }],
   ["no subnets", { version: 2, macs: [mac], subnets: { list: [], complete: true } }],
@@ -55,19 +55,19 @@ const marks: readonly (readonly [string, NodeMeta])[] = [
   ["no claims, which is not the same as nothing said", { version: 2, macs: [], claims: [] }],
 ]
 
-for (const [name, mark] of marks)
-  test(`round trip: ${name}`, (t) => t.deepEqual(decodeNodeMeta(encodeNodeMeta(mark)), mark))
+for (const [name, nodeMeta] of examples)
+  test(`round trip: ${name}`, (t) => t.deepEqual(decodeNodeMeta(encodeNodeMeta(nodeMeta)), nodeMeta))
 
 test("data that does not fit is omitted and flagged", (t) => {
   const list = Array.from({ length: 300 }, (_, i) => subnet(`10.${i >> 8}.${i & 255}.0/24`))
   const claims = Array.from({ length: 300 }, (_, i) => ({ address: i, epoch: 1 }))
   const bytes = encodeNodeMeta({ version: 2, macs: [mac], subnets: { list, complete: true }, claims })
   t.true(bytes.length <= 512)
-  const mark = decodeNodeMeta(bytes)
-  t.false(mark?.subnets?.complete)
-  t.deepEqual(mark?.subnets?.list, list.slice(0, 29))
-  t.deepEqual(mark?.claims, claims.slice(0, mark?.claims?.length))
-  t.true((mark?.claims?.length ?? 0) >= 100)
+  const nodeMeta = decodeNodeMeta(bytes)
+  t.false(nodeMeta?.subnets?.complete)
+  t.deepEqual(nodeMeta?.subnets?.list, list.slice(0, 29))
+  t.deepEqual(nodeMeta?.claims, claims.slice(0, nodeMeta?.claims?.length))
+  t.true((nodeMeta?.claims?.length ?? 0) >= 100)
   const usual = decodeNodeMeta(
     encodeNodeMeta({ version: 2, macs: [mac, mac], subnets: { list: list.slice(0, 4), complete: true }, claims }),
   )
@@ -98,7 +98,7 @@ test("decoding arbitrary bytes never throws", (t) => {
 })
 
 test("any node meta that fits survives a round trip", (t) => {
-  const mark = fc.record({
+  const nodeMeta = fc.record({
     version: fc.constant(2),
     macs: fc.array(fc.constantFrom(mac, "02:00:00:00:00:0b"), { maxLength: 8 }),
     subnets: fc.record({
@@ -116,11 +116,11 @@ test("any node meta that fits survives a round trip", (t) => {
     }),
   })
   fc.assert(
-    fc.property(mark, (given) => {
+    fc.property(nodeMeta, (input) => {
       // Those of one epoch stand together.
-      const byEpoch = Map.groupBy(given.claims, ({ epoch }) => epoch)
-      const want = { ...given, claims: [...byEpoch.values()].flat() }
-      t.deepEqual(decodeNodeMeta(encodeNodeMeta(given)), JSON.parse(JSON.stringify(want)))
+      const byEpoch = Map.groupBy(input.claims, ({ epoch }) => epoch)
+      const want = { ...input, claims: [...byEpoch.values()].flat() }
+      t.deepEqual(decodeNodeMeta(encodeNodeMeta(input)), JSON.parse(JSON.stringify(want)))
     }),
   )
 })

@@ -292,11 +292,11 @@ test("a ping for another node is ignored", (t) => {
   t.like(harness.of("refused")[0], { what: "not-for-me" })
 })
 
-const askedFor = (nack: boolean, port = 7946) =>
+const indirectPing = (nack: boolean, port = 7946) =>
   ({ kind: "indirect-ping", seqNo: 70, target: addrOf("c"), port, node: "c", nack, ...noSource }) as const
 
 test("an indirect ping uses the relay's sequence number and name, and the ack uses the requester's", (t) => {
-  const harness = new Harness().with("b").receive(askedFor(true), { address: "10.0.0.11", port: 7946 })
+  const harness = new Harness().with("b").receive(indirectPing(true), { address: "10.0.0.11", port: 7946 })
   t.deepEqual(harness.sent(), [{ to: at("c"), messages: [{ kind: "ping", node: "c", seqNo: 1, ...source }] }])
   harness.after(100).receive({ kind: "ack", seqNo: 1, payload: undefined })
   t.deepEqual(harness.sent(), [{ to: at("b"), messages: [{ kind: "ack", seqNo: 70, payload: undefined }] }])
@@ -304,7 +304,7 @@ test("an indirect ping uses the relay's sequence number and name, and the ack us
 })
 
 test("an unanswered indirect ping causes a timely nack, and a late ack is still forwarded", (t) => {
-  const harness = new Harness().with("b").receive(askedFor(true), { address: "10.0.0.11", port: 7946 })
+  const harness = new Harness().with("b").receive(indirectPing(true), { address: "10.0.0.11", port: 7946 })
   t.is(harness.timers()["relay/1"], 400)
   harness.after(400).timer("relay/1")
   t.deepEqual(harness.sent(), [{ to: at("b"), messages: [{ kind: "nack", seqNo: 70 }] }])
@@ -314,7 +314,7 @@ test("an unanswered indirect ping causes a timely nack, and a late ack is still 
 })
 
 test("an indirect ping that requests no nack expires silently", (t) => {
-  const harness = new Harness().with("b").receive(askedFor(false, 0))
+  const harness = new Harness().with("b").receive(indirectPing(false, 0))
   t.is(harness.sent()[0]?.to, at("c"), "port 0 means our own")
   t.is(harness.timers()["relay/1"], 500)
   harness.after(500).timer("relay/1")
@@ -324,7 +324,7 @@ test("an indirect ping that requests no nack expires silently", (t) => {
 
 test("relayed pings have a limit", (t) => {
   const harness = new Harness().with("b")
-  for (let i = 0; i < 1030; i++) harness.receive(askedFor(false))
+  for (let i = 0; i < 1030; i++) harness.receive(indirectPing(false))
   t.is(harness.state.relays.size, 1024)
   t.like(harness.of("refused")[0], { what: "relays-full" })
 })

@@ -13,7 +13,7 @@ function formed(seed: number, size: number): Ring {
   return ring
 }
 
-const faults = (ring: Ring) =>
+const errors = (ring: Ring) =>
   [...ring.stations.values()].flatMap(({ name, events }) =>
     events.filter(({ what }) => /^(leave|conflict)/.test(what)).map(({ atMs, what }) => `${name} at ${atMs}: ${what}`),
   )
@@ -27,7 +27,7 @@ for (const size of [2, 3, 5, 10, 40]) {
         `seed ${seed}`,
       )
       ring.run(120_000)
-      t.deepEqual(faults(ring), [], `seed ${seed}`)
+      t.deepEqual(errors(ring), [], `seed ${seed}`)
       t.true(ring.agreed(), `seed ${seed}`)
     }
   })
@@ -45,7 +45,7 @@ for (const size of [2, 3, 5, 10, 40]) {
       t.true(ring.run(minMs + 10_000, gone), `seed ${seed}: not within ${minMs + 10_000} ms`)
       t.true(ring.nowMs - killedMs >= minMs, `seed ${seed}: after ${ring.nowMs - killedMs} ms already`)
       t.deepEqual(
-        faults(ring).filter((fault) => !fault.endsWith(`leave ${victim}`)),
+        errors(ring).filter((error) => !error.endsWith(`leave ${victim}`)),
         [],
         `seed ${seed}`,
       )
@@ -58,8 +58,8 @@ for (const size of [2, 3, 5, 10, 40]) {
       ring.run(5000)
       const leaver = nameOf(seed % size)
       ring.leave(leaver)
-      const heard = () => [...ring.stations.keys()].every((name) => ring.view(name, leaver) === "left")
-      t.true(ring.run(size > 20 ? 1500 : 1000, heard), `seed ${seed}`)
+      const hasSpread = () => [...ring.stations.keys()].every((name) => ring.view(name, leaver) === "left")
+      t.true(ring.run(size > 20 ? 1500 : 1000, hasSpread), `seed ${seed}`)
       ring.kill(leaver)
       ring.run(60_000)
       t.true(ring.agreed(), `seed ${seed}`)
@@ -104,7 +104,7 @@ test("no member is declared dead at 20 % UDP loss while TCP works", (t) => {
     const ring = formed(seed, 6)
     ring.loss = 0.2
     ring.run(300_000)
-    t.deepEqual(faults(ring), [], `seed ${seed}`)
+    t.deepEqual(errors(ring), [], `seed ${seed}`)
     ring.loss = 0
     t.true(
       ring.run(10_000, () => ring.agreed()),
@@ -120,7 +120,7 @@ test("indirect pings keep two nodes alive when UDP between them is blocked", (t)
     const pair = new Set([nameOf(1), nameOf(2)])
     ring.deaf = (from, to) => pair.has(from) && pair.has(to)
     ring.run(120_000)
-    t.deepEqual(faults(ring), [], `seed ${seed}`)
+    t.deepEqual(errors(ring), [], `seed ${seed}`)
     t.true(ring.agreed(), `seed ${seed}`)
   }
 })
@@ -130,7 +130,7 @@ test("TCP pings keep a node alive that receives no datagrams", (t) => {
   ring.run(5000)
   ring.deaf = (_, to) => to === nameOf(1)
   ring.run(120_000)
-  t.deepEqual(faults(ring), [])
+  t.deepEqual(errors(ring), [])
 })
 
 for (const partedMs of [2000, 15_000, 120_000]) {

@@ -20,7 +20,7 @@ interface Station {
   state: State
   up: boolean
   /** Of its present life: what was meant for an earlier one is lost. */
-  life: number
+  generation: number
   readonly timers: Map<string, number>
   readonly events: { atMs: number; what: string }[]
 }
@@ -60,8 +60,8 @@ export class Ring {
     const endpoint = { address, port: 7946 }
     const state = initialState({ name, advertise: endpoint, settings: this.#settings, overheadBytes: 29 })
     const before = this.stations.get(name)
-    const life = (before?.life ?? 0) + 1
-    const station = { name, endpoint, state, up: true, life, timers: new Map(), events: before?.events ?? [] }
+    const generation = (before?.generation ?? 0) + 1
+    const station = { name, endpoint, state, up: true, generation, timers: new Map(), events: before?.events ?? [] }
     this.stations.set(name, station)
     this.#feed(station, { kind: "start" })
     this.#feed(station, { kind: "peers", peers: peers.map((peer) => this.station(peer).endpoint) })
@@ -190,13 +190,13 @@ export class Ring {
 
   /** For a station's present life. */
   #at(afterMs: number, station: Station, run: () => void): number {
-    const { life } = station
+    const { generation } = station
     const order = ++this.#order
     const due = {
       atMs: this.nowMs + afterMs,
       order,
       run: () => {
-        if (station.up && station.life === life && this.stations.get(station.name) === station) run()
+        if (station.up && station.generation === generation && this.stations.get(station.name) === station) run()
       },
     }
     let low = 0

@@ -17,7 +17,7 @@ const member = "10.0.0.2"
 /** The server side alone: strangers are objects, so nothing depends on time or on a socket. */
 function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   const requests: { exchange: string; message: StreamMessage }[] = []
-  const faults: Record<string, number> = {}
+  const errors: Record<string, number> = {}
   const ring = new KnownRing()
   ring.update(machineWith(nodes), true)
   const streams = new Streams({
@@ -33,32 +33,32 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
       request: (exchange, message) => void requests.push({ exchange, message }),
       reply() {},
       noReply() {},
-      fault: (kind) => void (faults[kind] = (faults[kind] ?? 0) + 1),
+      fault: (kind) => void (errors[kind] = (errors[kind] ?? 0) + 1),
       deadline() {},
       settled() {},
     },
   })
   /** `fetches`: whether it takes what it is sent. */
   const connect = (address: string, fetches = true) => {
-    const stranger = { open: true, sent: 0 }
+    const client = { open: true, sent: 0 }
     const handlers: TcpHandlers = streams.accept({
       local: undefined,
       remote: { address, port: 1 },
       send(bytes) {
-        stranger.sent += bytes.length
+        client.sent += bytes.length
         return fetches
       },
       end() {},
-      destroy: () => void (stranger.open = false),
+      destroy: () => void (client.open = false),
     })
     return {
-      isOpen: () => stranger.open,
-      say(bytes: Uint8Array) {
-        if (stranger.open) handlers.data(bytes)
+      isOpen: () => client.open,
+      write(bytes: Uint8Array) {
+        if (client.open) handlers.data(bytes)
       },
     }
   }
-  return { streams, requests, faults, connect }
+  return { streams, requests, faults: errors, connect }
 }
 /** One that should have so many members, one of them where we know. */
 function machineWith(count: number): State {
@@ -92,73 +92,73 @@ const frameHead = (length: number): Uint8Array => {
 }
 
 test("incomplete encrypted frames share one budget and do not block members", (t) => {
-  const { connect, requests, faults } = server({ nodes: 5000, encrypted: true })
+  const { connect, requests, faults: errors } = server({ nodes: 5000, encrypted: true })
   const frameBytes = 8 << 20
   const early = connect(member)
-  early.say(encoded(true).subarray(0, 20))
-  const strangers = Array.from({ length: 20 }, (_, i) => {
-    const stranger = connect(`10.1.0.${i}`)
-    stranger.say(frameHead(frameBytes))
-    for (let at = 0; at < frameBytes - 1; at += 1 << 20) stranger.say(new Uint8Array((1 << 20) - 1))
-    return stranger
+  early.write(encoded(true).subarray(0, 20))
+  const clients = Array.from({ length: 20 }, (_, i) => {
+    const client = connect(`10.1.0.${i}`)
+    client.write(frameHead(frameBytes))
+    for (let at = 0; at < frameBytes - 1; at += 1 << 20) client.write(new Uint8Array((1 << 20) - 1))
+    return client
   })
-  const open = strangers.filter((stranger) => stranger.isOpen())
+  const open = clients.filter((client) => client.isOpen())
   t.true(open.length * frameBytes <= inboundStreamLimits.bytes, `${open.length} are open`)
-  t.true((faults["streams-too-large"] ?? 0) >= 16)
-  early.say(encoded(true).subarray(20))
+  t.true((errors["streams-too-large"] ?? 0) >= 16)
+  early.write(encoded(true).subarray(20))
   t.is(requests.length, 1)
 })
 
 test("the frame limit follows the size of the ring", (t) => {
   const three = server({ nodes: 3, encrypted: true })
-  three.connect("10.1.0.1").say(frameHead(1 << 20))
+  three.connect("10.1.0.1").write(frameHead(1 << 20))
   t.deepEqual(three.faults, { "stream-too-long": 1 })
   const many = server({ nodes: 5000, encrypted: true })
-  many.connect("10.1.0.1").say(frameHead(3 << 20))
+  many.connect("10.1.0.1").write(frameHead(3 << 20))
   t.deepEqual(many.faults, {})
 })
 
 test("idle connections do not block new ones", (t) => {
-  const { connect, requests, faults } = server({ nodes: 3, encrypted: false })
+  const { connect, requests, faults: errors } = server({ nodes: 3, encrypted: false })
   const idle = Array.from({ length: 1000 }, (_, i) => connect(`10.1.${i >> 8}.${i & 255}`))
-  t.is(idle.filter((stranger) => stranger.isOpen()).length, inboundStreamLimits.streams)
-  connect("10.2.0.1").say(encoded(false))
+  t.is(idle.filter((client) => client.isOpen()).length, inboundStreamLimits.streams)
+  connect("10.2.0.1").write(encoded(false))
   t.is(requests.length, 1)
-  t.is(faults["too-many-streams"], 1000 + 1 - inboundStreamLimits.streams)
+  t.is(errors["too-many-streams"], 1000 + 1 - inboundStreamLimits.streams)
 })
 
 test("streams are limited per address, and its oldest is closed first", (t) => {
-  const { connect, faults } = server({ nodes: 3, encrypted: false })
+  const { connect, faults: errors } = server({ nodes: 3, encrypted: false })
   const other = connect("10.1.0.2")
   const greedy = Array.from({ length: 100 }, () => connect("10.1.0.1"))
   t.deepEqual(
-    greedy.map((stranger) => stranger.isOpen()),
+    greedy.map((client) => client.isOpen()),
     greedy.map((_, i) => i >= 100 - inboundStreamLimits.ofOneAddress),
   )
   t.true(other.isOpen())
-  t.is(faults["streams-of-one-address"], 100 - inboundStreamLimits.ofOneAddress)
+  t.is(errors["streams-of-one-address"], 100 - inboundStreamLimits.ofOneAddress)
 })
 
 test("unread responses count against the budget", (t) => {
-  const { connect, streams, requests, faults } = server({ nodes: 5000, encrypted: false })
+  const { connect, streams, requests, faults: errors } = server({ nodes: 5000, encrypted: false })
   const answer: StreamMessage = { kind: "user", payload: randomBytes(1 << 20) }
-  const strangers = Array.from({ length: 100 }, (_, i) => {
-    const stranger = connect(`10.1.0.${i}`, false)
-    stranger.say(encoded(false))
+  const clients = Array.from({ length: 100 }, (_, i) => {
+    const client = connect(`10.1.0.${i}`, false)
+    client.write(encoded(false))
     const { exchange = "" } = requests.at(-1) ?? {}
     streams.answer(exchange, answer)
-    return stranger
+    return client
   })
-  t.true(strangers.filter((stranger) => stranger.isOpen()).length <= 32)
-  t.true((faults["streams-too-large"] ?? 0) > 0)
+  t.true(clients.filter((client) => client.isOpen()).length <= 32)
+  t.true((errors["streams-too-large"] ?? 0) > 0)
 })
 
 test("a stream with trailing data is closed", (t) => {
   const { connect } = server({ nodes: 3, encrypted: false })
-  const stranger = connect("10.1.0.1")
-  stranger.say(encoded(false))
-  for (let i = 0; i < 100; i++) stranger.say(new Uint8Array(65_536))
-  t.false(stranger.isOpen())
+  const client = connect("10.1.0.1")
+  client.write(encoded(false))
+  for (let i = 0; i < 100; i++) client.write(new Uint8Array(65_536))
+  t.false(client.isOpen())
 })
 
 test("the encoded member list is cached until it changes", (t) => {
@@ -166,7 +166,7 @@ test("the encoded member list is cached until it changes", (t) => {
   const harness = new Harness().with("b", "c")
   let encoded = 0
   const answer = (): number => {
-    connect("10.1.0.1").say(encodedPing)
+    connect("10.1.0.1").write(encodedPing)
     harness.request({ kind: "push-pull", join: false, nodes: [], userState: new Uint8Array() })
     const table = harness.of("answer")[0]?.message
     if (table?.kind !== "push-pull") throw new Error("no table")

@@ -11,7 +11,7 @@ const seeds = [1, 2, 3]
 
 async function bySeed(
   onSplit: SplitBrainAction,
-  story: (it: Cluster, memory: MemoryWitness, seed: number) => Promise<void>,
+  body: (it: Cluster, memory: MemoryWitness, seed: number) => Promise<void>,
 ) {
   for (const seed of seeds) {
     const made: MemoryWitness[] = []
@@ -25,7 +25,7 @@ async function bySeed(
     await it.settled()
     await it.answeredBy("charlie", 1000)
     const [memory] = made
-    if (memory !== undefined) await story(it, memory, seed)
+    if (memory !== undefined) await body(it, memory, seed)
   }
 }
 const part = (it: Cluster) => {
@@ -197,10 +197,10 @@ const rows: readonly (readonly [string, WitnessConflict, SplitBrainAction, numbe
   ["one epoch, from a store that has forgotten: the first by name stays", conflict({ epoch: 1 }), "fence", 0, true],
   ["one epoch, and we are first", conflict({ epoch: 1, node: "delta" }), "fence", 0, false],
 ]
-for (const [name, given, onSplit, reachedMs, left] of rows) {
+for (const [name, input, onSplit, reachedMs, left] of rows) {
   test(`yielded addresses: ${name}`, (t) => {
     const about = { self: "charlie", onSplit, reachedMs: () => reachedMs }
-    t.deepEqual([...selectAddressesToYield(new Set(), [given], about)], left ? [web] : [])
+    t.deepEqual([...selectAddressesToYield(new Set(), [input], about)], left ? [web] : [])
   })
 }
 

@@ -16,8 +16,8 @@ async function witnesses(...names: readonly string[]) {
   const lines: string[] = []
   const nodes = new Map(
     names.map((name) => {
-      const say = (message: string) => void lines.push(`${name}: ${message}`)
-      const log: Log = { debug() {}, info: say, warn: say, error: say }
+      const record = (message: string) => void lines.push(`${name}: ${message}`)
+      const log: Log = { debug() {}, info: record, warn: record, error: record }
       const system = startSystem({ name, environment: sim.environment(name), log })
       const reports: WitnessReport[] = []
       const owner: Actor<null, null, WitnessReport | { readonly kind: "started" }> = {
@@ -38,14 +38,14 @@ async function witnesses(...names: readonly string[]) {
         },
       }
       system.spawn({ id: "owner", actor: owner, config: null })
-      const tell = (message: WitnessMessage) => system.send(refTo<WitnessMessage>("/owner/witness"), message)
+      const send = (message: WitnessMessage) => system.send(refTo<WitnessMessage>("/owner/witness"), message)
       return [
         name,
         {
           reports,
           last: () => reports.at(-1),
           announce: (claim: readonly string[], watch: readonly string[] = []) =>
-            tell({ kind: "announced", macs: [`mac-${name}`], claim, watch }),
+            send({ kind: "announced", macs: [`mac-${name}`], claim, watch }),
         },
       ]
     }),

@@ -51,12 +51,12 @@ async function start(t: ExecutionContext, time: Time = realTime) {
     },
   )
   const metrics = async () => {
-    const asked = await system.ask<AllocatorMessage, AllocatorMetrics>(
+    const response = await system.ask<AllocatorMessage, AllocatorMetrics>(
       refTo("/controller/allocator"),
       (replyTo) => ({ kind: "metrics", replyTo }),
       10_000,
     )
-    return asked.ok ? asked.value : undefined
+    return response.ok ? response.value : undefined
   }
   t.teardown(async () => {
     await system.stop()

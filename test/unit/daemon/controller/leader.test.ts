@@ -22,8 +22,8 @@ async function two() {
   await until(() => [...addresses(api).values()].every((address) => address !== ""), 60_000)
   const b = set.controller("b", "--pod-name=b", "--address-retention=0")
   await ready(b, "standby")
-  const given = addresses(api)
-  const kept = (among = names) => among.every((name) => addresses(api).get(name) === given.get(name))
+  const assigned = addresses(api)
+  const kept = (among = names) => among.every((name) => addresses(api).get(name) === assigned.get(name))
   return { ...set, a, b, kept, names }
 }
 

@@ -28,8 +28,8 @@ async function scrapeOf(daemon: Daemon): Promise<Scraped> {
 }
 
 /** Checks the invariants of a histogram. */
-function histogramFaults(samples: Scraped): readonly string[] {
-  const faults: string[] = []
+function histogramErrors(samples: Scraped): readonly string[] {
+  const errors: string[] = []
   for (const [key, count] of samples) {
     const parts = /^(\w+)_count(\{.*\})?$/.exec(key)
     if (!parts) continue
@@ -48,11 +48,11 @@ function histogramFaults(samples: Scraped): readonly string[] {
           i > 0 && !(bound > (buckets[i - 1]?.bound ?? 0) && value >= (buckets[i - 1]?.value ?? 0)),
       )
     )
-      faults.push(`${key}: buckets do not add up`)
+      errors.push(`${key}: buckets do not add up`)
     if (buckets.at(-1)?.bound !== Infinity || buckets.at(-1)?.value !== count)
-      faults.push(`${key}: not the last bucket`)
+      errors.push(`${key}: not the last bucket`)
   }
-  return faults
+  return errors
 }
 
 test.serial("the metrics of MetalLB's dashboards exist and are correct", async (t) => {
@@ -73,7 +73,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   const first = await scrapeOf(one)
   const kernels = ["network_receive_bytes_total", "network_transmit_bytes_total", "virtual_memory_max_bytes"]
   for (const name of kernels) t.true((first.get(`process_${name}`) ?? 0) > 0, name)
-  t.deepEqual(histogramFaults(first), [])
+  t.deepEqual(histogramErrors(first), [])
   for (const [key, value] of Object.entries({
     'metallb_allocator_addresses_total{pool="p"}': 2,
     'metallb_allocator_ipv4_addresses_total{pool="p"}': 2,
@@ -159,7 +159,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   const late = await scrapeOf(one)
   t.true((late.get('controller_runtime_reconcile_errors_total{controller="service-status"}') ?? 0) > 0)
   t.true((late.get("metallb_k8s_client_update_errors_total") ?? 0) > (errors ?? 0))
-  t.deepEqual(histogramFaults(late), [])
+  t.deepEqual(histogramErrors(late), [])
 })
 
 test.serial("a deleted pool's series are removed", async (t) => {

@@ -15,13 +15,13 @@ interface Case {
   readonly around?: Partial<ClusterView>
 }
 
-function decide(given: Case) {
+function decide(input: Case) {
   return decideBgp(
-    service(given.service),
-    (given.ips ?? ["192.0.2.10"]).map(ip),
-    pool({ bgpAdvertisements: given.advertisements ?? [bgp()] }, ...(given.blocks ?? [])),
-    given.endpoints ?? endpoints("alpha"),
-    view(given.around),
+    service(input.service),
+    (input.ips ?? ["192.0.2.10"]).map(ip),
+    pool({ bgpAdvertisements: input.advertisements ?? [bgp()] }, ...(input.blocks ?? [])),
+    input.endpoints ?? endpoints("alpha"),
+    view(input.around),
   )
 }
 
@@ -195,9 +195,9 @@ const table: readonly (readonly [string, Case, object, BgpReason["rule"]])[] = [
   ],
 ]
 
-for (const [name, given, decision, rule] of table) {
+for (const [name, input, decision, rule] of table) {
   test(name, (t) => {
-    const verdict = decide(given)
+    const verdict = decide(input)
     t.deepEqual(verdict.decision as object, decision)
     t.is(verdict.reasons[0]?.rule, rule)
     for (const reason of verdict.reasons) t.regex(describeBgpReason(reason), /^\S.*\S$/)

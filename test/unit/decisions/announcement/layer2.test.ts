@@ -328,9 +328,9 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
   ],
 ]
 
-for (const [name, given, decision, rule] of table) {
+for (const [name, input, decision, rule] of table) {
   test(name, (t) => {
-    const verdict = decide(given)
+    const verdict = decide(input)
     t.deepEqual(verdict.decision, decision as Layer2Decision)
     t.true(
       verdict.reasons.some((reason) => reason.rule === rule),

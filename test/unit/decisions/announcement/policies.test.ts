@@ -18,23 +18,25 @@ import { endpoints, ip, l2, node, pool, service, snapshot, view } from "../../..
 const web = ip("192.0.2.10")
 const web6 = ip("2001:db8::5")
 
-type Said = Partial<Pick<NodeMeta, "subnets" | "claims">>
-const on = (said: Readonly<Record<string, Said>>, spread: Spread = noSpread): ElectionFacts =>
+type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets" | "claims">>
+const on = (metas: Readonly<Record<string, AdvertisedMeta>>, spread: Spread = noSpread): ElectionFacts =>
   buildElectionFacts(
     new Map(
-      ["alpha", "bravo", "charlie"].map((name) => [name, { version: 2, macs: [], claims: [], ...said[name] }] as const),
+      ["alpha", "bravo", "charlie"].map(
+        (name) => [name, { version: 2, macs: [], claims: [], ...metas[name] }] as const,
+      ),
     ),
     spread,
   )
-const subnets = (...of: readonly (readonly [string, string])[]): Said => ({
+const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta => ({
   subnets: { complete: true, list: of.map(([name, prefix]) => ({ interface: interfaceTag(name), prefix })) },
 })
-const claims = (epoch: number, address = web): Said => ({ claims: [{ address: addressTag(address), epoch }] })
+const claims = (epoch: number, address = web): AdvertisedMeta => ({ claims: [{ address: addressTag(address), epoch }] })
 const spread = (...order: readonly string[]): Spread => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })
-const asking = (...election: readonly ElectionPolicy[]) => l2({ election })
+const withPolicies = (...election: readonly ElectionPolicy[]) => l2({ election })
 
 interface Case {
   readonly advertisements?: readonly L2Advertisement[]
@@ -65,25 +67,25 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
   ],
   [
     "sticky: whoever has claimed it",
-    { advertisements: [asking("sticky")], facts: on({ alpha: claims(1) }) },
+    { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
     "kept: sticky, alpha has claimed 192.0.2.10 in epoch 1",
   ],
   [
     "sticky: nobody has claimed it",
-    { advertisements: [asking("sticky")], facts: on({ alpha: claims(1, web6) }) },
+    { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1, web6) }) },
     ["charlie", "bravo", "alpha"],
     undefined,
   ],
   [
     "sticky: of two claims the newer",
-    { advertisements: [asking("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
+    { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
     ["bravo", "alpha", "charlie"],
     "kept: sticky, bravo has claimed 192.0.2.10 in epoch 3",
   ],
   [
     "sticky: of two of the same epoch the first by the hash",
-    { advertisements: [asking("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
+    { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
     ["bravo", "alpha", "charlie"],
     "kept: sticky, bravo has claimed 192.0.2.10 in epoch 2",
   ],
@@ -99,7 +101,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
   [
     "sticky: the claim of a node that is not a candidate",
     {
-      advertisements: [asking("sticky")],
+      advertisements: [withPolicies("sticky")],
       facts: on({ alpha: claims(1) }),
       around: { speakers: new Set(["bravo", "charlie"]) },
     },
@@ -108,38 +110,41 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
   ],
   [
     "spread: its place",
-    { advertisements: [asking("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
+    { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
     "spread: bravo has 3 of 1 addresses with this policy",
   ],
   [
     "both: a claim goes before the place",
-    { advertisements: [asking("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
+    { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
     ["charlie", "bravo", "alpha"],
     "kept: sticky, charlie has claimed 192.0.2.10 in epoch 1",
   ],
   [
     "subnet-aware: who is in the subnet",
-    { advertisements: [asking("subnet-aware")], facts: on({ alpha: lan, bravo: elsewhere, charlie: elsewhere }) },
+    { advertisements: [withPolicies("subnet-aware")], facts: on({ alpha: lan, bravo: elsewhere, charlie: elsewhere }) },
     ["alpha"],
     "charlie is not a candidate: no interface has an address in the subnet of 192.0.2.10",
   ],
   [
     "subnet-aware: nobody is",
-    { advertisements: [asking("subnet-aware")], facts: on({ alpha: elsewhere, bravo: elsewhere, charlie: subnets() }) },
+    {
+      advertisements: [withPolicies("subnet-aware")],
+      facts: on({ alpha: elsewhere, bravo: elsewhere, charlie: subnets() }),
+    },
     [],
     "no node is a candidate",
   ],
   [
     "subnet-aware: a node that has not said its subnets yet",
-    { advertisements: [asking("subnet-aware")], facts: on({ alpha: lan, bravo: lan }) },
+    { advertisements: [withPolicies("subnet-aware")], facts: on({ alpha: lan, bravo: lan }) },
     ["bravo", "alpha"],
     "charlie is not a candidate: its speaker has not published its subnets yet",
   ],
   [
     "subnet-aware: a node with more subnets than it can say is never left out",
     {
-      advertisements: [asking("subnet-aware")],
+      advertisements: [withPolicies("subnet-aware")],
       facts: on({ alpha: lan, charlie: { subnets: { list: [], complete: false } } }),
     },
     ["charlie", "alpha"],
@@ -158,7 +163,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "subnet-aware: a pair needs both",
     {
       ips: [web, web6],
-      advertisements: [asking("subnet-aware")],
+      advertisements: [withPolicies("subnet-aware")],
       facts: on({ alpha: subnets(["eth0", "192.0.2.0/24"], ["eth1", "2001:db8::/64"]), bravo: lan, charlie: lan }),
     },
     ["alpha"],
@@ -167,7 +172,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
   [
     "subnet-aware narrows its own advertisement alone",
     {
-      advertisements: [asking("subnet-aware"), l2({ name: "other", nodes: new Set(["bravo"]) })],
+      advertisements: [withPolicies("subnet-aware"), l2({ name: "other", nodes: new Set(["bravo"]) })],
       facts: on({ alpha: elsewhere, bravo: elsewhere, charlie: lan }),
     },
     ["charlie", "bravo"],
@@ -175,14 +180,14 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
   ],
   [
     "two advertisements, one without sticky: it does not count",
-    { advertisements: [asking("sticky"), l2({ name: "other" })], facts: on({ alpha: claims(1) }) },
+    { advertisements: [withPolicies("sticky"), l2({ name: "other" })], facts: on({ alpha: claims(1) }) },
     ["charlie", "bravo", "alpha"],
     "election policy sticky does not count: other also selects the Service and does not ask for it",
   ],
   [
     "two that both ask for it",
     {
-      advertisements: [asking("sticky"), l2({ name: "other", election: ["sticky", "subnet-aware"] })],
+      advertisements: [withPolicies("sticky"), l2({ name: "other", election: ["sticky", "subnet-aware"] })],
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "charlie", "bravo"],
@@ -190,20 +195,20 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
   ],
   [
     "off: a speaker that is not ours",
-    { advertisements: [asking("spread", "subnet-aware")], facts: { kind: "off", why: "bravo is not ours" } },
+    { advertisements: [withPolicies("spread", "subnet-aware")], facts: { kind: "off", why: "bravo is not ours" } },
     ["charlie", "bravo", "alpha"],
     "election policy spread, subnet-aware is off: bravo is not ours",
   ],
   [
     "off where nothing is known of the others",
-    { advertisements: [asking("sticky")] },
+    { advertisements: [withPolicies("sticky")] },
     ["charlie", "bravo", "alpha"],
     "election policy sticky is not evaluated here, because it depends on gossip; `troupe status layer2` has the leader",
   ],
 ]
-for (const [name, given, order, text] of table) {
+for (const [name, input, order, text] of table) {
   test(name, (t) => {
-    const found = leader(given)
+    const found = leader(input)
     t.deepEqual(found.order, order)
     if (text === undefined)
       t.false(
@@ -215,7 +220,7 @@ for (const [name, given, order, text] of table) {
 }
 
 test("the reasons of a decision record the effect of each policy", (t) => {
-  const { reasons } = leader({ advertisements: [asking("sticky")], facts: on({ bravo: claims(4) }) })
+  const { reasons } = leader({ advertisements: [withPolicies("sticky")], facts: on({ bravo: claims(4) }) })
   const rules = reasons.map(({ rule }): Layer2Reason["rule"] => rule)
   t.deepEqual(rules, ["kept", "election"])
 })
@@ -228,7 +233,7 @@ function standing(
   policy: ElectionPolicy = "sticky",
 ) {
   const facts = service()
-  const advertisements = [asking(policy)]
+  const advertisements = [withPolicies(policy)]
   const surround = view({
     nodeName,
     snapshot: snapshot(pool({ l2Advertisements: advertisements })),

@@ -45,7 +45,7 @@ function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): ServiceDecis
   }
 }
 
-const words = (steps: readonly AnnouncementStep[]) =>
+const summarize = (steps: readonly AnnouncementStep[]) =>
   steps.map((step) => {
     switch (step.kind) {
       case "announced":
@@ -140,7 +140,7 @@ const table: readonly (readonly [
 for (const [name, before, decision, steps, after] of table) {
   test(name, (t) => {
     const moved = applyDecision(before, decision)
-    t.deepEqual(words(moved.steps), [...steps])
+    t.deepEqual(summarize(moved.steps), [...steps])
     t.deepEqual(moved.after, after)
   })
 }

@@ -47,25 +47,25 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
   })
   /** Starts a watch and records its notifications. */
   const listen = (wanted: WatchSelection) => {
-    const said: string[] = []
+    const calls: string[] = []
     const configurations: ConfigurationFacts[] = []
     const watch = api.watch(wanted, {
       service: (key, facts) =>
-        said.push(`${key} ${facts === undefined ? "gone" : facts.ingress.map(({ ip }) => ip).join()}`),
+        calls.push(`${key} ${facts === undefined ? "gone" : facts.ingress.map(({ ip }) => ip).join()}`),
       endpoints: (key, { endpoints }) =>
-        said.push(`${key} -> ${endpoints.flatMap(({ addresses }) => addresses).join()}`),
-      node: (name, facts) => said.push(`node ${name} ${facts === undefined ? "gone" : facts.networkUnavailable}`),
+        calls.push(`${key} -> ${endpoints.flatMap(({ addresses }) => addresses).join()}`),
+      node: (name, facts) => calls.push(`node ${name} ${facts === undefined ? "gone" : facts.networkUnavailable}`),
       configuration(facts) {
         configurations.push(facts)
-        said.push(`pools ${facts.pools.map(({ name, spec }) => `${name}=${spec.addresses.join()}`).join(" ")}`)
+        calls.push(`pools ${facts.pools.map(({ name, spec }) => `${name}=${spec.addresses.join()}`).join(" ")}`)
       },
-      speakerPods: (pods) => said.push(`speakers ${pods.map(({ podIP }) => podIP).join()}`),
-      synced: () => said.push("synced"),
-      connection: (connected, reason) => said.push(connected ? "connected" : `lost: ${reason}`),
+      speakerPods: (pods) => calls.push(`speakers ${pods.map(({ podIP }) => podIP).join()}`),
+      synced: () => calls.push("synced"),
+      connection: (connected, reason) => calls.push(connected ? "connected" : `lost: ${reason}`),
     })
-    const synced = () => until(() => said.includes("synced"), "synced")
-    const hear = (line: string) => until(() => said.includes(line), line)
-    return { said, configurations, watch, synced, hear }
+    const synced = () => until(() => calls.includes("synced"), "synced")
+    const waitFor = (line: string) => until(() => calls.includes(line), line)
+    return { calls, configurations, watch, synced, hear: waitFor }
   }
   return { fake, api, log, listen }
 }
@@ -76,10 +76,10 @@ test("a watcher gets the current state, then synced once, then every change", as
     fake.put(services, service("b"))
     fake.put(nodes, node("n1"))
   })
-  const { said, synced, hear } = listen({ services: true, nodes: true })
-  t.deepEqual(said, [])
+  const { calls, synced, hear: waitFor } = listen({ services: true, nodes: true })
+  t.deepEqual(calls, [])
   await synced()
-  t.deepEqual(said.filter((line) => line !== "connected").sort(), [
+  t.deepEqual(calls.filter((line) => line !== "connected").sort(), [
     "node n1 false",
     "shop/a 192.168.1.1",
     "shop/b ",
@@ -89,18 +89,18 @@ test("a watcher gets the current state, then synced once, then every change", as
   fake.remove(services, "b")
   fake.put(nodes, node("n1", { status: { conditions: [{ type: "NetworkUnavailable", status: "True" }] } }))
   fake.remove(nodes, "n1")
-  for (const line of ["shop/c ", "shop/b gone", "node n1 true", "node n1 gone"]) await hear(line)
-  t.is(said.filter((line) => line === "synced").length, 1)
-  t.is(said.filter((line) => line === "connected").length, 1)
+  for (const line of ["shop/c ", "shop/b gone", "node n1 true", "node n1 gone"]) await waitFor(line)
+  t.is(calls.filter((line) => line === "synced").length, 1)
+  t.is(calls.filter((line) => line === "connected").length, 1)
 })
 
 test("2,000 Services are delivered before synced", async (t) => {
   const { listen } = await start(t, (fake) => {
     for (let i = 0; i < 2000; i++) fake.put(services, service(`s${i}`))
   })
-  const { said, synced } = listen({ services: true })
+  const { calls, synced } = listen({ services: true })
   await synced()
-  t.is(new Set(said.slice(0, said.indexOf("synced")).filter((line) => line.startsWith("shop/"))).size, 2000)
+  t.is(new Set(calls.slice(0, calls.indexOf("synced")).filter((line) => line.startsWith("shop/"))).size, 2000)
 })
 
 test("a later watcher is served from the cache, and a stopped one gets nothing", async (t) => {
@@ -111,10 +111,10 @@ test("a later watcher is served from the cache, and a stopped one gets nothing",
   const lists = fake.requests.length
   const second = listen({ services: true })
   await second.synced()
-  t.deepEqual(second.said, ["shop/a ", "connected", "synced"])
+  t.deepEqual(second.calls, ["shop/a ", "connected", "synced"])
   fake.put(services, service("b"))
   await second.hear("shop/b ")
-  t.false(first.said.includes("shop/b "))
+  t.false(first.calls.includes("shop/b "))
   t.is(fake.requests.filter(({ url }) => !url.searchParams.has("watch")).length, 1)
   t.true(fake.requests.length <= lists + 1)
 })
@@ -125,22 +125,22 @@ test("the slices of a Service are merged, and deleting the last one leaves no en
     fake.put(slices, slice("a-1", "a", "10.0.0.1"))
     fake.put(slices, slice("b-1", "b", "10.0.0.9"))
   })
-  const { said, synced, hear } = listen({ endpoints: true })
+  const { calls, synced, hear: waitFor } = listen({ endpoints: true })
   await synced()
-  t.deepEqual(said.filter((line) => line.startsWith("shop")).sort(), [
+  t.deepEqual(calls.filter((line) => line.startsWith("shop")).sort(), [
     "shop/a -> 10.0.0.1,10.0.0.2",
     "shop/b -> 10.0.0.9",
   ])
   // The slice moves to another Service, so both are updated.
   fake.put(slices, slice("a-2", "b", "10.0.0.2"))
-  await hear("shop/a -> 10.0.0.1")
-  await hear("shop/b -> 10.0.0.2,10.0.0.9")
+  await waitFor("shop/a -> 10.0.0.1")
+  await waitFor("shop/b -> 10.0.0.2,10.0.0.9")
   fake.remove(slices, "a-1")
-  await hear("shop/a -> ")
+  await waitFor("shop/a -> ")
   const late = listen({ endpoints: true })
   await late.synced()
   t.deepEqual(
-    late.said.filter((line) => line.startsWith("shop")),
+    late.calls.filter((line) => line.startsWith("shop")),
     ["shop/b -> 10.0.0.2,10.0.0.9"],
   )
 })
@@ -156,10 +156,10 @@ test("the configuration is delivered whole after all its kinds are listed, and o
       status(503, "ServiceUnavailable", "not yet", { "retry-after": "5" }),
     )
   })
-  const { said, configurations, synced, hear } = listen({ configuration: true })
+  const { calls, configurations, synced, hear: waitFor } = listen({ configuration: true })
   await synced()
   t.deepEqual(
-    said.filter((line) => line.startsWith("pools")),
+    calls.filter((line) => line.startsWith("pools")),
     ["pools blue=10.1.0.0/24"],
   )
   t.like(configurations[0], {
@@ -169,7 +169,7 @@ test("the configuration is delivered whole after all its kinds are listed, and o
   })
   for (let i = 0; i < 10; i++) fake.put(pools, pool(`p${i}`, "10.2.0.0/24"))
   fake.remove(pools, "blue")
-  await hear(`pools ${Array.from({ length: 10 }, (_, i) => `p${i}=10.2.0.0/24`).join(" ")}`)
+  await waitFor(`pools ${Array.from({ length: 10 }, (_, i) => `p${i}=10.2.0.0/24`).join(" ")}`)
   t.true(configurations.length <= 4, `${configurations.length} calls`)
 })
 
@@ -178,15 +178,15 @@ test("Node heartbeats and pool counters cause no notification", async (t) => {
     fake.put(pools, pool("blue", "10.1.0.0/24"))
     fake.put(nodes, node("n1"))
   })
-  const { said, synced, hear } = listen({ configuration: true, nodes: true })
+  const { calls, synced, hear: waitFor } = listen({ configuration: true, nodes: true })
   await synced()
-  const before = said.length
+  const before = calls.length
   fake.put(nodes, node("n1", { status: { conditions: [{ type: "Ready", status: "True", lastHeartbeatTime: "now" }] } }))
   fake.put(pools, { ...pool("blue", "10.1.0.0/24"), status: { assignedIPv4: 1 } })
   fake.put(nodes, node("n2"))
-  await hear("node n2 false")
-  await until(() => said.length >= before + 2, "the new node in the configuration")
-  t.deepEqual(said.slice(before).sort(), ["node n2 false", "pools blue=10.1.0.0/24"])
+  await waitFor("node n2 false")
+  await until(() => calls.length >= before + 2, "the new node in the configuration")
+  t.deepEqual(calls.slice(before).sort(), ["node n2 false", "pools blue=10.1.0.0/24"])
 })
 
 test("a missing CRD is logged, counts as empty, and does not block the sync", async (t) => {
@@ -214,12 +214,12 @@ test("an object that fails its schema is logged, and the last valid one stays", 
     fake.put(pools, pool("blue", "10.1.0.0/24"))
     fake.put(pools, { ...pool("bad"), spec: { addresses: "10.3.0.0/24" } })
   })
-  const { said, synced, hear } = listen({ configuration: true })
+  const { calls, synced, hear: waitFor } = listen({ configuration: true })
   await synced()
-  t.true(said.includes("pools blue=10.1.0.0/24"))
+  t.true(calls.includes("pools blue=10.1.0.0/24"))
   fake.put(pools, { ...pool("blue"), spec: {} })
   fake.put(pools, pool("green", "10.4.0.0/24"))
-  await hear("pools blue=10.1.0.0/24 green=10.4.0.0/24")
+  await waitFor("pools blue=10.1.0.0/24 green=10.4.0.0/24")
   t.deepEqual(
     log.lines.filter((line) => line.startsWith("error")).map((line) => line.replace(" {}", "")),
     [
@@ -238,56 +238,56 @@ test("speaker Pods are selected by label and delivered as one set once they have
     fake.put(pods, pod("speaker-a", "10.0.0.1"))
     fake.put(pods, pod("speaker-b"))
   })
-  const { said, synced, hear } = listen({ speakerPods: { labelSelector: "app=metallb,component=speaker" } })
+  const { calls, synced, hear: waitFor } = listen({ speakerPods: { labelSelector: "app=metallb,component=speaker" } })
   await synced()
   t.deepEqual(
-    said.filter((line) => line.startsWith("speakers")),
+    calls.filter((line) => line.startsWith("speakers")),
     ["speakers 10.0.0.1"],
   )
   t.is(fake.requests[0]?.url.searchParams.get("labelSelector"), "app=metallb,component=speaker")
   fake.put(pods, pod("speaker-b", "10.0.0.2"))
-  await hear("speakers 10.0.0.1,10.0.0.2")
+  await waitFor("speakers 10.0.0.1,10.0.0.2")
   fake.remove(pods, "speaker-a")
-  await hear("speakers 10.0.0.2")
+  await waitFor("speakers 10.0.0.2")
 })
 
 test("an outage and its end are each reported once, and the cache stays", async (t) => {
   const { fake, listen } = await start(t, (fake) => fake.put(services, service("a")))
-  const { said, synced, hear } = listen({ services: true, nodes: true })
+  const { calls, synced, hear: waitFor } = listen({ services: true, nodes: true })
   await synced()
-  await hear("connected")
+  await waitFor("connected")
   await until(() => fake.watches() === 2, "both watches")
   for (let i = 0; i < 2; i++)
     fake.intercept(({ url }) => url.searchParams.has("watch"), status(500, "InternalError", "etcd is away"))
   fake.endWatches(services, "end")
-  await hear("lost: services: etcd is away")
+  await waitFor("lost: services: etcd is away")
   fake.put(services, service("b"))
-  await hear("shop/b ")
-  await until(() => said.filter((line) => line === "connected").length === 2, "the return")
-  t.is(said.filter((line) => line.startsWith("lost")).length, 1)
-  t.false(said.includes("shop/a gone"))
+  await waitFor("shop/b ")
+  await until(() => calls.filter((line) => line === "connected").length === 2, "the return")
+  t.is(calls.filter((line) => line.startsWith("lost")).length, 1)
+  t.false(calls.includes("shop/a gone"))
 })
 
 test("an API server that is down at the start is reported, and synced when it is up", async (t) => {
-  const { said, synced } = (
+  const { calls, synced } = (
     await start(t, (fake) => {
       fake.put(services, service("a"))
       fake.intercept(() => true, status(503, "ServiceUnavailable", "starting"))
     })
   ).listen({ services: true })
   await synced()
-  t.is(said[0], "lost: services: starting")
-  t.regex(said[1] ?? "", /^connected/)
-  t.deepEqual(said.slice(2), ["shop/a ", "synced"])
+  t.is(calls[0], "lost: services: starting")
+  t.regex(calls[1] ?? "", /^connected/)
+  t.deepEqual(calls.slice(2), ["shop/a ", "synced"])
 })
 
 test("an EndpointSlice without a Service label is logged and ignored", async (t) => {
   const { log, listen } = await start(t, (fake) => {
     fake.put(slices, { ...slice("x", "a", "10.0.0.1"), metadata: { name: "x", namespace: "shop" } })
   })
-  const { said, synced } = listen({ endpoints: true })
+  const { calls, synced } = listen({ endpoints: true })
   await synced()
-  t.deepEqual(said, ["connected", "synced"])
+  t.deepEqual(calls, ["connected", "synced"])
   t.deepEqual(log.lines, ["error EndpointSlice shop/x has no label kubernetes.io/service-name and is ignored {}"])
 })
 
@@ -302,9 +302,9 @@ test("a handler that throws is logged and does not stop the others", async (t) =
       synced: () => {},
     },
   )
-  const { synced, hear } = listen({ services: true })
+  const { synced, hear: waitFor } = listen({ services: true })
   await synced()
   fake.put(services, service("b"))
-  await hear("shop/b ")
+  await waitFor("shop/b ")
   t.true(log.lines.some((line) => line.startsWith("error a handler of cluster changes failed")))
 })

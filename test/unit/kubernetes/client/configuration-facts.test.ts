@@ -26,13 +26,13 @@ test("the configuration includes BFD profiles, and passwords on request", async 
     metadata: { name: "fast", namespace: ours },
     spec: { receiveInterval: 50, transmitInterval: 50, echoMode: true },
   })
-  const told: ConfigurationFacts[] = []
+  const delivered: ConfigurationFacts[] = []
   const plain: ConfigurationFacts[] = []
   const watch = (passwordSecrets: boolean, into: ConfigurationFacts[]) =>
     new Promise<void>((synced) =>
       api.watch({ configuration: true, passwordSecrets }, { configuration: (facts) => into.push(facts), synced }),
     )
-  await watch(true, told)
+  await watch(true, delivered)
   // The second kind of watch begins with what the first has read.
   await watch(false, plain)
   t.is(plain[0]?.passwordSecrets, undefined)
@@ -40,7 +40,7 @@ test("the configuration includes BFD profiles, and passwords on request", async 
     { name: "fast", labels: {}, spec: { receiveInterval: 50, transmitInterval: 50, echoMode: true } },
   ])
 
-  const facts = () => told.at(-1)
+  const facts = () => delivered.at(-1)
   const passwordOf = (name: string) => facts()?.passwordSecrets?.find((secret) => secret.name === name)?.password
   t.deepEqual(
     facts()
@@ -62,12 +62,12 @@ test("the configuration includes BFD profiles, and passwords on request", async 
   await until(() => passwordOf("tor")?.reveal() === "correct horse", "the new password")
   t.false(isDeepStrictEqual(before, passwordOf("tor")))
 
-  const calls = told.length
+  const calls = delivered.length
   const rotated = passwordOf("tor")
   server.objects.delete("v1", "Secret", "tor", ours)
   server.objects.put({ ...secret("tor", "correct horse"), immutable: true })
   server.objects.put(secret("more", "x"))
-  await until(() => told.length > calls && passwordOf("more") !== undefined, "what came after")
+  await until(() => delivered.length > calls && passwordOf("more") !== undefined, "what came after")
   t.is(passwordOf("tor"), rotated)
   t.false(log.lines.some((line) => /hunter2|horse/.test(line)))
 })
@@ -95,7 +95,7 @@ test("forbidden Secrets delay the configuration, with a reason, until they are a
   api.watch(
     { configuration: true, passwordSecrets: true },
     {
-      configuration: (told) => (facts = told),
+      configuration: (delivered) => (facts = delivered),
       connection: (connected, reason) => void (connected || lost.push(reason)),
       synced() {},
     },

@@ -104,11 +104,11 @@ test("the condition of a pending Service is written and delivered by the watch",
   }
   const allocated = { status: "False", reason: "NoPool", message: "no pool has a free address" } as const
   t.is((await write({ conditions: { "troupe.dev/allocated": allocated } })).kind, "written")
-  const told = () => services.get("default/web")?.conditions
-  await until(() => told() !== undefined, "the condition told back")
-  t.deepEqual(told(), { "troupe.dev/allocated": allocated })
+  const delivered = () => services.get("default/web")?.conditions
+  await until(() => delivered() !== undefined, "the condition told back")
+  t.deepEqual(delivered(), { "troupe.dev/allocated": allocated })
   t.is((await write({ conditions: { "troupe.dev/allocated": undefined } })).kind, "written")
-  await until(() => told() === undefined, "no condition")
+  await until(() => delivered() === undefined, "no condition")
   t.pass()
 })
 
@@ -184,8 +184,8 @@ test("all changes arrive despite a third of requests failing, broken watches and
       .list("v1", "Service")
       .map(({ metadata }) => `${metadata.namespace}/${metadata.name}@${metadata.resourceVersion}`)
       .sort()
-  const told = () => [...services.values()].map(({ key, resourceVersion }) => `${key}@${resourceVersion}`).sort()
-  await until(() => told().join() === names().join(), "the same Services on both sides")
+  const delivered = () => [...services.values()].map(({ key, resourceVersion }) => `${key}@${resourceVersion}`).sort()
+  await until(() => delivered().join() === names().join(), "the same Services on both sides")
   const addresses = () =>
     configuration()
       ?.pools.map(({ name, spec }) => `${name}=${spec.addresses.join()}`)
@@ -207,11 +207,11 @@ test("a native speaker logs that bgpextras has no effect", async (t) => {
     data: { extras: text },
   })
   server.objects.put(extras(""))
-  const said = () => log.lines.filter((line) => line.includes("bgpextras"))
+  const logged = () => log.lines.filter((line) => line.includes("bgpextras"))
   await watch({ configuration: true, passwordSecrets: true })
   server.objects.put(extras("route-map x"))
-  await until(() => said().length === 1, "it is said")
-  t.regex(said()[0] ?? "", /ConfigMap metallb-system\/bgpextras is ignored, because this speaker does not use FRR/)
+  await until(() => logged().length === 1, "it is said")
+  t.regex(logged()[0] ?? "", /ConfigMap metallb-system\/bgpextras is ignored, because this speaker does not use FRR/)
 
   const other = await start(t)
   other.server.objects.put(extras("route-map x"))

@@ -18,7 +18,7 @@ const event = (i: number, more: Partial<ServiceEvent> = {}): ServiceEvent => ({
 })
 
 /** A manually advanced clock that runs timers in order. */
-function scene() {
+function setUp() {
   let nowMs = 0
   let timers: { readonly atMs: number; readonly run: () => void }[] = []
   const time: Time = {
@@ -31,11 +31,11 @@ function scene() {
     },
     random: () => 0.5,
   }
-  const told: NodeEvent[] = []
-  const it = createEventAggregator(time, (one) => told.push(one))
+  const recorded: NodeEvent[] = []
+  const it = createEventAggregator(time, (one) => recorded.push(one))
   return {
     it,
-    told,
+    told: recorded,
     pass: (ms: number) => {
       nowMs += ms
       const due = timers.filter(({ atMs }) => atMs <= nowMs)
@@ -48,11 +48,11 @@ function scene() {
 }
 
 test("of a thousand Events, a hundred are recorded individually and the rest in one Event of the Node", (t) => {
-  const { alone, told, pass } = scene()
+  const { alone, told: recorded, pass } = setUp()
   t.is(alone(1000), 100)
-  t.deepEqual(told, [])
+  t.deepEqual(recorded, [])
   pass(1000)
-  t.deepEqual(told, [
+  t.deepEqual(recorded, [
     {
       node: "alpha",
       type: "Normal",
@@ -64,14 +64,14 @@ test("of a thousand Events, a hundred are recorded individually and the rest in 
   // A second has brought ten more.
   t.is(alone(11), 10)
   pass(1000)
-  t.regex(told[1]?.message ?? "", /^1 more Service had a similar Event, for example shop\/web-10:/)
+  t.regex(recorded[1]?.message ?? "", /^1 more Service had a similar Event, for example shop\/web-10:/)
   pass(60_000)
-  t.is(told.length, 2)
+  t.is(recorded.length, 2)
   t.is(alone(101), 100)
 })
 
 test("kinds have separate limits, and Events without a node are never aggregated", (t) => {
-  const { it, alone } = scene()
+  const { it, alone } = setUp()
   t.is(alone(150), 100)
   t.is(alone(150, { reason: "takenOver" }), 100)
   t.is(alone(150, { gatherOn: "bravo" }), 100)
@@ -80,11 +80,11 @@ test("kinds have separate limits, and Events without a node are never aggregated
 })
 
 test("a stopped aggregator records nothing", (t) => {
-  const { it, alone, told, pass } = scene()
+  const { it, alone, told: recorded, pass } = setUp()
   alone(200)
   it.stop()
   pass(5000)
-  t.deepEqual(told, [])
+  t.deepEqual(recorded, [])
 })
 
 test("the aggregated Event reaches the API server on the Node", async (t) => {

@@ -76,9 +76,9 @@ test("there are never two leaders despite failures, and there is one after they 
         if (second) throw new Error(`at ${environment.nowMs} ms both ${first?.id} and ${second.id} lead`)
       }
       const any = () => all[Math.floor(environment.random() * count)]
-      let trouble = true
-      const mischief = () => {
-        if (!trouble) return
+      let hasFaults = true
+      const injectFault = () => {
+        if (!hasFaults) return
         const one = any()
         const what = environment.random()
         if (one === undefined) return
@@ -87,11 +87,11 @@ test("there are never two leaders despite failures, and there is one after they 
         else if (what < 0.8) one.machine.jump()
         // Calm and storm.
         else environment.faultRate = environment.random() < 0.5 ? 0.05 : 1.5 * environment.random()
-        environment.at(8_000 * environment.random(), mischief)
+        environment.at(8_000 * environment.random(), injectFault)
       }
-      mischief()
+      injectFault()
       await environment.runUntil(200_000, check)
-      trouble = false
+      hasFaults = false
       environment.faultRate = 0
       for (const { terms, reasons } of all) {
         t.deepEqual(
@@ -117,15 +117,15 @@ test("a crashed leader is replaced after the lease expires, and one that stops g
   environment.faultRate = 0
   const all = ["a", "b", "c"].map((id) => candidate(environment, id))
   const check = () => t.true(leaders(all).length <= 1 && working(all).length <= 1)
-  const someone = () => working(all).length === 1
-  await environment.runUntil(60_000, check, someone)
+  const hasLeader = () => working(all).length === 1
+  await environment.runUntil(60_000, check, hasLeader)
   const [first] = working(all)
   t.truthy(first)
   if (first === undefined) return
   first.machine.crash()
   first.crashed = true
   const crashedMs = environment.nowMs
-  await environment.runUntil(120_000, check, someone)
+  await environment.runUntil(120_000, check, hasLeader)
   const [second] = working(all)
   t.true(
     environment.nowMs - crashedMs > 12_000 && environment.nowMs - crashedMs < 22_000,
@@ -239,7 +239,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
     },
   }
   const options = { namespace: "ours", name: "controller", identity: "a" }
-  const begun = await new Promise<Election>((resolve) => {
+  const started = await new Promise<Election>((resolve) => {
     const started = () => setImmediate(() => election.ok && resolve(election.value))
     const election = elect(
       { request: async (request) => environment.serve(request) },
@@ -249,13 +249,13 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
       time,
     )
   })
-  await begun.stop()
+  await started.stop()
   t.is(pending.size, 0)
 })
 
 test("invalid options are rejected with a message", (t) => {
   const environment = new LeaseSimulation(1)
-  const fault = (more: Partial<ElectionOptions>) => {
+  const errorOf = (more: Partial<ElectionOptions>) => {
     const options = { ...lease, identity: "a", ...more }
     const made = elect(
       environment.machine().cluster,
@@ -266,11 +266,11 @@ test("invalid options are rejected with a message", (t) => {
     )
     return made.ok ? undefined : made.error
   }
-  t.is(fault({ identity: "" }), "leader election: the identity is empty")
-  t.is(fault({ name: "" }), "leader election: the Lease needs a namespace and a name")
-  t.is(fault({ leaseDurationMs: 10_000 }), "leader election: leaseDuration must exceed renewDeadline")
-  t.is(fault({ renewDeadlineMs: 2_000 }), "leader election: renewDeadline must exceed retryPeriod × 1.2")
-  t.is(fault({ retryPeriodMs: 0 }), "leader election: retryPeriod must be greater than zero")
+  t.is(errorOf({ identity: "" }), "leader election: the identity is empty")
+  t.is(errorOf({ name: "" }), "leader election: the Lease needs a namespace and a name")
+  t.is(errorOf({ leaseDurationMs: 10_000 }), "leader election: leaseDuration must exceed renewDeadline")
+  t.is(errorOf({ renewDeadlineMs: 2_000 }), "leader election: renewDeadline must exceed retryPeriod × 1.2")
+  t.is(errorOf({ retryPeriodMs: 0 }), "leader election: retryPeriod must be greater than zero")
 })
 
 test("of two clients of the embedded API server, one leads and hands over", async (t) => {

@@ -24,7 +24,7 @@ const file = (name: string, text: string): string => {
   writeFileSync(at, text)
   return at
 }
-const complaint = async (text: string, context?: string): Promise<string> => {
+const errorOf = async (text: string, context?: string): Promise<string> => {
   const at = file("config", text)
   const loaded = await loadCluster(omitUndefined({ kubeconfig: at, context }))
   return loaded.ok ? "no complaint" : loaded.error.replaceAll(at, "FILE")
@@ -38,34 +38,34 @@ test.serial("kubeconfig errors name the file and the cause", async (t) => {
     error: `kubeconfig ${directory} is a directory`,
   })
 
-  t.is(await complaint("users:\n  - token: secret\n  a: [b\n"), "kubeconfig FILE is not YAML: line 3")
-  t.is(await complaint(""), "kubeconfig FILE names no clusters")
-  t.is(await complaint("just text"), "kubeconfig FILE names no clusters")
+  t.is(await errorOf("users:\n  - token: secret\n  a: [b\n"), "kubeconfig FILE is not YAML: line 3")
+  t.is(await errorOf(""), "kubeconfig FILE names no clusters")
+  t.is(await errorOf("just text"), "kubeconfig FILE names no clusters")
   const good = kubeconfig("https://10.0.0.1:6443")
-  t.is(await complaint(good, "there"), 'kubeconfig FILE has no context "there"; it has: here')
+  t.is(await errorOf(good, "there"), 'kubeconfig FILE has no context "there"; it has: here')
   t.is(
-    await complaint(good.replace('"current-context":"here"', '"current-context":""')),
+    await errorOf(good.replace('"current-context":"here"', '"current-context":""')),
     "kubeconfig FILE has no current context; choose one of: here",
   )
   t.is(
-    await complaint(good.replace('"cluster":"fake"', '"cluster":"other"')),
+    await errorOf(good.replace('"cluster":"fake"', '"cluster":"other"')),
     'kubeconfig FILE: context "here" names cluster "other", which does not exist',
   )
   t.is(
-    await complaint(good.replace('"user":"tester"', '"user":"other"')),
+    await errorOf(good.replace('"user":"tester"', '"user":"other"')),
     'kubeconfig FILE: context "here" names user "other", which does not exist',
   )
-  t.is(await complaint(kubeconfig("10.0.0.1")), 'kubeconfig FILE: server "10.0.0.1" of cluster "fake" is not a URL')
+  t.is(await errorOf(kubeconfig("10.0.0.1")), 'kubeconfig FILE: server "10.0.0.1" of cluster "fake" is not a URL')
 })
 
 test.serial("a missing certificate file and a failing credential plugin are reported at once", async (t) => {
   const ca = { cluster: { "certificate-authority": "missing.crt" } }
   t.is(
-    await complaint(kubeconfig("https://10.0.0.1", ca)),
+    await errorOf(kubeconfig("https://10.0.0.1", ca)),
     `kubeconfig FILE: ${path.join(directory, "missing.crt")} named by the kubeconfig cannot be read (ENOENT)`,
   )
   const plugin = (command: string, ...args: string[]) =>
-    complaint(
+    errorOf(
       kubeconfig("https://10.0.0.1", {
         user: { exec: { apiVersion: "client.authentication.k8s.io/v1", command, args } },
       }),
@@ -171,10 +171,10 @@ test.serial("requests carry the token, and failures have readable messages", asy
 
 test.serial("an untrusted server certificate is rejected", async (t) => {
   const api = await fakeApi(await certificate())
-  const stranger = await connectTo(api)
-  const refused = await stranger.request({ verb: "get", path: "/version", resource: "version" })
+  const untrusted = await connectTo(api)
+  const refused = await untrusted.request({ verb: "get", path: "/version", resource: "version" })
   t.regex(refused.ok ? "" : refused.error.message, /cannot be trusted/)
-  await stranger.close()
+  await untrusted.close()
   await api.close()
 })
 

@@ -15,7 +15,13 @@ import {
 } from "../../../support/kubernetes/client/fake-api.ts"
 
 const huge = 2n ** 63n - 1n
-const wish = { name: "blue", assignedIPv4: 3n, assignedIPv6: 2n ** 53n + 1n, availableIPv4: 253n, availableIPv6: huge }
+const desired = {
+  name: "blue",
+  assignedIPv4: 3n,
+  assignedIPv6: 2n ** 53n + 1n,
+  availableIPv4: 253n,
+  availableIPv6: huge,
+}
 const poolPath = customPath("ipaddresspools", "blue")
 
 async function start(t: ExecutionContext) {
@@ -44,7 +50,7 @@ const pool = (counters: string) =>
 test("the status is written with one PUT of the whole pool, with exact integers", async (t) => {
   const { fake, api, answerWith, puts } = await start(t)
   answerWith(pool("{}"))
-  api.writePoolStatus(wish)
+  api.writePoolStatus(desired)
   await until(() => api.writeCounts().ipaddresspools.writes === 1, "written")
   t.is(puts().length, 1)
   t.is(puts()[0]?.url.pathname, `${poolPath}/status`)
@@ -60,12 +66,12 @@ test("an identical status is not written", async (t) => {
   const counters = (last: string) =>
     `{"assignedIPv4":3,"assignedIPv6":9007199254740993,"availableIPv4":253,"availableIPv6":${last}}`
   answerWith(pool(counters("9223372036854775807")))
-  api.writePoolStatus(wish)
+  api.writePoolStatus(desired)
   await until(() => api.writeCounts().ipaddresspools.rounds === 1, "looked at")
   await until(() => api.writeCounts().ipaddresspools.active === 0, "done")
   t.is(puts().length, 0)
   answerWith(pool(counters("9223372036854775806")))
-  api.writePoolStatus(wish)
+  api.writePoolStatus(desired)
   await until(() => puts().length === 1, "one less is a difference")
   t.pass()
 })
@@ -82,7 +88,7 @@ test("conflicts, rejections and broken connections are retried; only rejections 
     fake.intercept(({ method }) => method === "PUT", answer)
   }
   answerWith(pool("{}"))
-  api.writePoolStatus(wish)
+  api.writePoolStatus(desired)
   await until(() => api.writeCounts().ipaddresspools.writes === 1, "written in the end")
   t.is(puts().length, 4)
   t.is(api.writeCounts().ipaddresspools.retries, 3)
@@ -104,16 +110,16 @@ test("a deleted pool is skipped, a recreated or edited one is written again, and
     })
   const counters = () => objectAt(server.objects.get("metallb.io/v1beta1", "IPAddressPool", "blue", ours), "status")
   const small = { name: "blue", assignedIPv4: 1n, assignedIPv6: 0n, availableIPv4: 255n, availableIPv6: 0n }
-  const said = (assignedIPv4: number, availableIPv4: number) => () =>
+  const statusWith = (assignedIPv4: number, availableIPv4: number) => () =>
     counters()["assignedIPv4"] === assignedIPv4 && counters()["availableIPv4"] === availableIPv4
   api.writePoolStatus(small)
   await until(() => api.writeCounts().ipaddresspools.rounds === 1, "looked for")
   put()
-  await until(said(1, 255), "written once it is there")
+  await until(statusWith(1, 255), "written once it is there")
   await send(server, "PATCH", `${poolPath}/status`, { status: { assignedIPv4: 77 } })
-  await until(said(1, 255), "the edit undone")
+  await until(statusWith(1, 255), "the edit undone")
   for (let n = 2n; n <= 20n; n++) api.writePoolStatus({ ...small, assignedIPv4: n, availableIPv4: 256n - n })
-  await until(said(20, 236), "the newest")
+  await until(statusWith(20, 236), "the newest")
   api.clearDesiredState()
   await send(server, "PATCH", `${poolPath}/status`, { status: { assignedIPv4: 78 } })
   const { api: other } = await client()

@@ -18,15 +18,15 @@ function start(reconcile: ReconcilerOptions["reconcile"], workers = 2) {
 
 test("a key is reconciled once per burst, again if it is added meanwhile, and never concurrently", async (t) => {
   const open: (() => void)[] = []
-  const begun: string[] = []
+  const started: string[] = []
   const { queue, turn } = start(async (key) => {
-    begun.push(key)
+    started.push(key)
     await new Promise<void>((resolve) => open.push(resolve))
     return wrote
   })
   for (const key of ["a", "a", "b", "a", "c"]) queue.add(key)
   await turn()
-  t.deepEqual(begun, ["a", "b"])
+  t.deepEqual(started, ["a", "b"])
   t.like(queue.counts(), { active: 2, depth: 1 })
   queue.add("a")
   queue.add("a")
@@ -34,7 +34,7 @@ test("a key is reconciled once per burst, again if it is added meanwhile, and ne
   await turn()
   open.shift()?.()
   await turn()
-  t.deepEqual(begun, ["a", "b", "c", "a"])
+  t.deepEqual(started, ["a", "b", "c", "a"])
   for (const done of open) done()
   await turn()
   t.like(queue.counts(), { active: 0, depth: 0, rounds: 4, writes: 4 })

@@ -26,19 +26,19 @@ async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () 
   prepare(api)
   const time = accelerated(factor)
   const cluster = await connectTo(api, { time })
-  const said: string[] = []
+  const calls: string[] = []
   const reflector = new Reflector<string>({
     cluster,
     collection: services,
     time,
     keep: (object) => textOf(objectAt(object, "metadata")["colour"]) || "plain",
     on: {
-      changed: (key, value) => said.push(`${key} ${value ?? "gone"}`),
-      listed: () => said.push("listed"),
-      connected: () => said.push("connected"),
-      disconnected: (reason) => said.push(`lost: ${reason}`),
-      missing: () => said.push("missing"),
-      unwatchable: (reason) => said.push(`unwatchable: ${reason}`),
+      changed: (key, value) => calls.push(`${key} ${value ?? "gone"}`),
+      listed: () => calls.push("listed"),
+      connected: () => calls.push("connected"),
+      disconnected: (reason) => calls.push(`lost: ${reason}`),
+      missing: () => calls.push("missing"),
+      unwatchable: (reason) => calls.push(`unwatchable: ${reason}`),
     },
   })
   t.teardown(async () => {
@@ -46,15 +46,15 @@ async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () 
     await cluster.close()
     await api.close()
   })
-  const changes = () => said.filter((line) => line.startsWith("shop/"))
-  const watching = () => until(() => api.watches() === 1, "one open watch")
-  return { api, said, reflector, changes, watching }
+  const changes = () => calls.filter((line) => line.startsWith("shop/"))
+  const waitForWatch = () => until(() => api.watches() === 1, "one open watch")
+  return { api, calls, reflector, changes, waitForWatch }
 }
 
 test("existing objects are delivered, then listed, then every change", async (t) => {
-  const { api, said, changes, watching } = await follow(t, (api) => api.put(all, service("a")))
-  await watching()
-  t.deepEqual(said.slice(0, 3), ["connected", "shop/a plain", "listed"])
+  const { api, calls, changes, waitForWatch } = await follow(t, (api) => api.put(all, service("a")))
+  await waitForWatch()
+  t.deepEqual(calls.slice(0, 3), ["connected", "shop/a plain", "listed"])
   api.put(all, service("b"))
   api.put(all, service("b", { colour: "red" }))
   api.put(all, service("b", { colour: "red", managedFields: [{}], labels: {} }))
@@ -64,8 +64,8 @@ test("existing objects are delivered, then listed, then every change", async (t)
 })
 
 test("the watch asks for bookmarks and for an end between 5 and 10 minutes", async (t) => {
-  const { api, watching } = await follow(t)
-  await watching()
+  const { api, waitForWatch } = await follow(t)
+  await waitForWatch()
   const query = api.requests.find(isWatch)?.url.searchParams
   t.is(query?.get("allowWatchBookmarks"), "true")
   const seconds = Number(query?.get("timeoutSeconds"))
@@ -73,20 +73,20 @@ test("the watch asks for bookmarks and for an end between 5 and 10 minutes", asy
 })
 
 test("a long list comes in pages", async (t) => {
-  const { api, reflector, watching } = await follow(t, (api) => {
+  const { api, reflector, waitForWatch } = await follow(t, (api) => {
     for (let i = 0; i < 1201; i++) api.put(all, service(`s${i}`))
   })
-  await watching()
+  await waitForWatch()
   t.is(reflector.values.size, 1201)
   t.is(api.requests.filter(isList).length, 3)
 })
 
 test("an expired continue token causes an unpaginated relist", async (t) => {
-  const { api, reflector, watching } = await follow(t, (api) => {
+  const { api, reflector, waitForWatch } = await follow(t, (api) => {
     for (let i = 0; i < 600; i++) api.put(all, service(`s${i}`))
     api.intercept((request) => request.url.searchParams.has("continue"), status(410, "Expired", "too old"))
   })
-  await watching()
+  await waitForWatch()
   t.is(reflector.values.size, 600)
   t.deepEqual(
     api.requests.filter(isList).map(({ url }) => url.searchParams.get("limit")),
@@ -95,27 +95,27 @@ test("an expired continue token causes an unpaginated relist", async (t) => {
 })
 
 test("after a connection reset, the watch resumes without losing events", async (t) => {
-  const { api, said, changes, watching } = await follow(t)
-  await watching()
+  const { api, calls, changes, waitForWatch } = await follow(t)
+  await waitForWatch()
   api.endWatches(all, "reset")
-  await until(() => said.some((line) => line.startsWith("lost: services: the watch connection")), "the loss told")
-  await watching()
+  await until(() => calls.some((line) => line.startsWith("lost: services: the watch connection")), "the loss told")
+  await waitForWatch()
   api.put(all, service("after"))
   await until(() => changes().length === 1, "the change after the reset")
   t.is(api.requests.filter(isList).length, 1)
   t.is(
-    said.findLast((line) => !line.startsWith("shop/")),
+    calls.findLast((line) => !line.startsWith("shop/")),
     "connected",
   )
 })
 
 test("a 410 event or response causes a relist that delivers the differences", async (t) => {
-  const { api, changes, watching } = await follow(t, (api) => api.put(all, service("kept")))
-  await watching()
+  const { api, changes, waitForWatch } = await follow(t, (api) => api.put(all, service("kept")))
+  await waitForWatch()
   api.putUnseen(all, service("new"))
   api.writeRaw(all, `${JSON.stringify({ type: "ERROR", object: { kind: "Status", code: 410, message: "too old" } })}\n`)
   await until(() => changes().includes("shop/new plain"), "new one told")
-  await watching()
+  await waitForWatch()
 
   api.intercept(isWatch, status(410, "Expired", "too old"))
   api.putUnseen(all, service("newer"))
@@ -125,8 +125,8 @@ test("a 410 event or response causes a relist that delivers the differences", as
 })
 
 test("an object that was recreated during an outage is deleted, then added", async (t) => {
-  const { api, changes, watching } = await follow(t, (api) => api.put(all, service("a")))
-  await watching()
+  const { api, changes, waitForWatch } = await follow(t, (api) => api.put(all, service("a")))
+  await waitForWatch()
   api.putUnseen(all, service("a", { uid: "another" }))
   api.intercept(isWatch, status(410, "Expired", "too old"))
   api.endWatches(all, "reset")
@@ -135,15 +135,15 @@ test("an object that was recreated during an outage is deleted, then added", asy
 })
 
 test("server errors of list and watch are reported and retried", async (t) => {
-  const { said, changes, watching } = await follow(t, (api) => {
+  const { calls, changes, waitForWatch } = await follow(t, (api) => {
     api.put(all, service("a"))
     api.intercept(isList, status(403, "Forbidden", 'services is forbidden: User "x" cannot list'))
     api.intercept(isList, status(500, "InternalError", "etcd is away"))
     api.intercept(isWatch, status(503, "ServiceUnavailable", "starting"))
   })
-  await watching()
-  await until(() => said.length === 7, "seven lines")
-  t.deepEqual(said, [
+  await waitForWatch()
+  await until(() => calls.length === 7, "seven lines")
+  t.deepEqual(calls, [
     'lost: services: services is forbidden: User "x" cannot list',
     "lost: services: etcd is away",
     "connected",
@@ -157,13 +157,13 @@ test("server errors of list and watch are reported and retried", async (t) => {
 
 test("Retry-After of a 429 is respected", async (t) => {
   const startMs = performance.now()
-  const { said, watching } = await follow(
+  const { calls, waitForWatch } = await follow(
     t,
     (api) => api.intercept(isList, status(429, "TooManyRequests", "slow down", { "retry-after": "20" })),
     20,
   )
-  await watching()
-  t.is(said[0], "lost: services: slow down")
+  await waitForWatch()
+  t.is(calls[0], "lost: services: slow down")
   // 20 s, hurried twentyfold. Without the header it would have been 0.25 s, that is 12 ms.
   t.true(performance.now() - startMs >= 1000)
 })
@@ -175,11 +175,11 @@ test("a malformed watch event is reported, and the watch restarts", async (t) =>
     '{"type":"NEWS","object":[]}\n',
     "[]\n",
   ]) {
-    const { api, said, changes, watching } = await follow(t)
-    await watching()
+    const { api, calls, changes, waitForWatch } = await follow(t)
+    await waitForWatch()
     api.writeRaw(all, garbage)
-    await until(() => said.some((line) => line.includes("malformed watch event")), `complaint about ${garbage}`)
-    await watching()
+    await until(() => calls.some((line) => line.includes("malformed watch event")), `complaint about ${garbage}`)
+    await waitForWatch()
     api.put(all, service("after"))
     await until(() => changes().length === 1, "a change after the garbage")
   }
@@ -187,24 +187,24 @@ test("a malformed watch event is reported, and the watch restarts", async (t) =>
 })
 
 test("a malformed list is reported and retried", async (t) => {
-  const { said, watching } = await follow(t, (api) => {
+  const { calls, waitForWatch } = await follow(t, (api) => {
     api.intercept(isList, (response) => response.end("<html>proxy</html>"))
     api.intercept(isList, (response) => response.end('{"kind":"Tea"}'))
   })
-  await watching()
-  t.regex(said[0] ?? "", /^lost: services: .* returned invalid JSON$/)
-  t.is(said[1], "lost: services: the API server returned a malformed list")
+  await waitForWatch()
+  t.regex(calls[0] ?? "", /^lost: services: .* returned invalid JSON$/)
+  t.is(calls[1], "lost: services: the API server returned a malformed list")
 })
 
 test("an idle watch is restarted without an error, and a bookmark advances the resume version", async (t) => {
-  const { api, said, watching } = await follow(t, undefined, 300)
-  await watching()
+  const { api, calls, waitForWatch } = await follow(t, undefined, 300)
+  await waitForWatch()
   for (let version = 100; version < 777; version++) api.putUnseen("/api/v1/nodes", { metadata: { name: "other" } })
   api.writeRaw(all, `${JSON.stringify({ type: "BOOKMARK", object: { metadata: { resourceVersion: "777" } } })}\n`)
   await until(() => api.requests.filter(isWatch).length >= 2, "a second watch")
   t.is(api.requests.filter(isWatch)[1]?.url.searchParams.get("resourceVersion"), "777")
   t.deepEqual(
-    said.filter((line) => line.startsWith("lost")),
+    calls.filter((line) => line.startsWith("lost")),
     [],
   )
 })
@@ -224,71 +224,71 @@ test("watches that end at once are retried with back-off", async (t) => {
 })
 
 test("a collection counts as empty until its CRD is installed", async (t) => {
-  const { said, changes, watching } = await follow(t, (api) => {
+  const { calls, changes, waitForWatch } = await follow(t, (api) => {
     for (let i = 0; i < 3; i++) api.intercept(isList, status(404, "NotFound", "the server could not find it"))
     api.put(all, service("a"))
   })
-  await watching()
-  t.deepEqual(said.slice(0, 3), ["connected", "listed", "missing"])
+  await waitForWatch()
+  t.deepEqual(calls.slice(0, 3), ["connected", "listed", "missing"])
   t.deepEqual(changes(), ["shop/a plain"])
 })
 
 test("with permission to list but not to watch, the reflector polls without an error", async (t) => {
   const forbidden = status(403, "Forbidden", "services is forbidden: cannot watch")
-  const { api, said, changes, watching } = await follow(t, (api) => {
+  const { api, calls, changes, waitForWatch } = await follow(t, (api) => {
     api.put(all, service("a"))
     for (let i = 0; i < 2; i++) api.intercept(isWatch, forbidden)
   })
-  await until(() => said.includes("unwatchable: services is forbidden: cannot watch"), "said once")
+  await until(() => calls.includes("unwatchable: services is forbidden: cannot watch"), "said once")
   api.putUnseen(all, service("b"))
   await until(() => changes().includes("shop/b plain"), "the change")
   // Allowed after all.
-  await watching()
+  await waitForWatch()
   t.deepEqual(
-    said.filter((line) => line.startsWith("lost")),
+    calls.filter((line) => line.startsWith("lost")),
     [],
   )
 })
 
 test("a watch that a restarting API server briefly forbids is reopened soon", async (t) => {
   const forbidden = status(403, "Forbidden", "services is forbidden: clusterrole not found")
-  const { api, said, changes, watching } = await follow(t, undefined, 10)
-  await watching()
+  const { api, calls, changes, waitForWatch } = await follow(t, undefined, 10)
+  await waitForWatch()
   api.intercept(isWatch, forbidden)
   api.intercept(isList, forbidden)
   api.endWatches(all, "end")
-  await until(() => said.some((line) => line.startsWith("lost")), "it is forbidden")
-  await watching()
+  await until(() => calls.some((line) => line.startsWith("lost")), "it is forbidden")
+  await waitForWatch()
   api.put(all, service("after"))
   await until(() => changes().length === 1, "the change afterwards")
   t.deepEqual(
-    said.filter((line) => line.startsWith("unwatchable")),
+    calls.filter((line) => line.startsWith("unwatchable")),
     [],
   )
 
   // The right is taken away while we watch: from then on the list is read again and again.
   for (let i = 0; i < 2; i++) api.intercept(isWatch, forbidden)
   api.endWatches(all, "end")
-  await until(() => said.some((line) => line.startsWith("unwatchable")), "it may not watch any more")
+  await until(() => calls.some((line) => line.startsWith("unwatchable")), "it may not watch any more")
 })
 
 test("a 404 after the first list keeps the cache", async (t) => {
-  const { api, said, changes, watching } = await follow(t, (api) => api.put(all, service("a")))
-  await watching()
+  const { api, calls, changes, waitForWatch } = await follow(t, (api) => api.put(all, service("a")))
+  await waitForWatch()
   api.intercept(isWatch, status(404, "NotFound", "the server could not find it"))
   api.endWatches(all, "end")
-  await until(() => said.includes("missing"), "missing told")
-  await watching()
+  await until(() => calls.includes("missing"), "missing told")
+  await waitForWatch()
   t.deepEqual(changes(), ["shop/a plain"])
 })
 
 test("stopping at any moment leaves no watch open", async (t) => {
   for (const moment of ["before the list", "during the list", "while watching", "between tries"]) {
-    const { api, reflector, watching } = await follow(t, (api) => {
+    const { api, reflector, waitForWatch } = await follow(t, (api) => {
       if (moment === "during the list") api.intercept(isList, () => {})
       if (moment === "between tries") api.intercept(isList, status(500, "InternalError", "no"))
     })
-    if (moment === "while watching") await watching()
+    if (moment === "while watching") await waitForWatch()
     if (moment === "during the list" || moment === "between tries")
       await until(() => api.requests.length > 0, "the list asked for")
     await reflector.stop()
@@ -298,33 +298,33 @@ test("stopping at any moment leaves no watch open", async (t) => {
 })
 
 test("a forced relist delivers changes that the watch missed", async (t) => {
-  const { api, said, reflector, changes, watching } = await follow(t, (api) => api.put(all, service("a")))
-  await watching()
+  const { api, calls, reflector, changes, waitForWatch } = await follow(t, (api) => api.put(all, service("a")))
+  await waitForWatch()
   api.putUnseen(all, service("b"))
   await Promise.all([reflector.listAgain(), reflector.listAgain()])
   t.deepEqual(changes(), ["shop/a plain", "shop/b plain"])
-  await watching()
+  await waitForWatch()
   api.put(all, service("c"))
   await until(() => changes().length === 3, "the next watch tells what is new")
-  t.false(said.some((line) => line.startsWith("lost")))
+  t.false(calls.some((line) => line.startsWith("lost")))
 })
 
 test("after a restore of etcd the lower resourceVersion is noticed, and the cache follows", async (t) => {
-  const { api, said, reflector, watching } = await follow(t, (api) => {
+  const { api, calls, reflector, waitForWatch } = await follow(t, (api) => {
     for (const name of ["a", "b", "c"]) api.put(all, service(name))
   })
-  await watching()
+  await waitForWatch()
   api.restore()
   api.putUnseen(all, service("old"))
   api.endWatches(all, "end")
   await until(() => reflector.values.has("shop/old"), "the restored Service")
   t.deepEqual([...reflector.values.keys()], ["shop/old"])
-  t.true(said.includes("lost: services: the resourceVersion went back from 103 to 101"))
+  t.true(calls.includes("lost: services: the resourceVersion went back from 103 to 101"))
 })
 
 test("after an outage the cache is relisted, because a restored etcd may have passed the old resourceVersion", async (t) => {
-  const { api, reflector, watching } = await follow(t, (api) => api.put(all, service("a")))
-  await watching()
+  const { api, reflector, waitForWatch } = await follow(t, (api) => api.put(all, service("a")))
+  await waitForWatch()
   api.restore()
   for (const name of ["x", "y"]) api.putUnseen(all, service(name))
   api.intercept(isWatch, (_, socket) => socket.destroy())
@@ -335,13 +335,13 @@ test("after an outage the cache is relisted, because a restored etcd may have pa
 
 test("lists are requested with gzip, and a truncated one is retried", async (t) => {
   const body = gzipSync(JSON.stringify({ metadata: { resourceVersion: "100" }, items: [service("a")] }))
-  const { changes, watching } = await follow(t, (api) => {
+  const { changes, waitForWatch } = await follow(t, (api) => {
     for (const bytes of [body.subarray(0, 30), body])
       api.intercept(
         ({ headers }) => headers["accept-encoding"] === "gzip",
         (response) => response.writeHead(200, { "content-encoding": "gzip" }).end(bytes),
       )
   })
-  await watching()
+  await waitForWatch()
   t.deepEqual(changes(), ["shop/a plain"])
 })

@@ -17,20 +17,20 @@ test("each report is delivered, and is owned by the speaker's Pod", async (t) =>
   pod("speaker-1")
   const speaker = await client("speaker-1")
   const controller = await client()
-  const heard: ReceivedServiceReport[] = []
+  const received: ReceivedServiceReport[] = []
   controller.api.watch(
     { serviceReports: true },
-    { synced() {}, serviceReports: (reports) => void heard.push(...reports) },
+    { synced() {}, serviceReports: (reports) => void received.push(...reports) },
   )
   speaker.api.reportServices(report("shop/web", "shop/api"))
-  await until(() => heard.length === 1, "the first")
-  t.like(heard[0], report("shop/web", "shop/api"))
+  await until(() => received.length === 1, "the first")
+  t.like(received[0], report("shop/web", "shop/api"))
   speaker.api.reportServices(report("shop/web", "shop/api"))
-  await until(() => heard.length === 2, "the same again")
-  t.not(heard[0]?.renewed, heard[1]?.renewed)
+  await until(() => received.length === 2, "the same again")
+  t.not(received[0]?.renewed, received[1]?.renewed)
   speaker.api.reportServices(report())
-  await until(() => heard.length === 3, "that it is over")
-  t.is(heard[2]?.findings.length, 0)
+  await until(() => received.length === 3, "that it is over")
+  t.is(received[2]?.findings.length, 0)
   const [object] = server.objects.list("troupe.dev/v1beta1", "ServiceReport", ours)
   t.is(object?.metadata.name, "node-1")
   const [owner] = (object?.metadata.ownerReferences ?? []) as readonly unknown[]

@@ -13,14 +13,14 @@ const desired = (
 ): DesiredServiceStatuses => ({ kind, nodeName, services: new Map(Object.entries(services)) })
 
 /** `shop/web@node-1 eth0,eth1` for each, sorted. */
-const said = (server: EmbeddedApi, kind = "ServiceL2Status") => custom(server, kind).map(words).sort()
+const summarize = (server: EmbeddedApi, kind = "ServiceL2Status") => custom(server, kind).map(describe).sort()
 
-function words(object: KubeObject): string {
+function describe(object: KubeObject): string {
   const { node, serviceNamespace, serviceName, interfaces, peers } = objectAt(object, "status")
   const list = listOf(peers ?? interfaces).map((one) => (typeof one === "string" ? one : objectAt(one)["name"]))
   return `${String(serviceNamespace)}/${String(serviceName)}@${String(node)} ${list.join()}`
 }
-const show = (server: EmbeddedApi, kind?: string) => said(server, kind).join("; ")
+const show = (server: EmbeddedApi, kind?: string) => summarize(server, kind).join("; ")
 
 test("layer 2: one object has labels, owner and a sorted status, is updated in place, and is deleted on withdrawal", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
@@ -28,7 +28,7 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
   const { api } = await client("speaker-1")
   api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1", "eth0"], "shop/all": [] }))
   await until(() => show(server) === "shop/all@node-1 ; shop/web@node-1 eth0,eth1", "both")
-  const web = custom(server, "ServiceL2Status").find((object) => words(object).startsWith("shop/web"))
+  const web = custom(server, "ServiceL2Status").find((object) => describe(object).startsWith("shop/web"))
   t.regex(web?.metadata.name ?? "", /^l2-/)
   t.deepEqual(web?.metadata.labels, {
     "metallb.io/node": "node-1",
@@ -44,7 +44,7 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
   api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1"], "shop/all": [] }))
   await until(() => show(server) === "shop/all@node-1 ; shop/web@node-1 eth1", "changed")
   t.is(
-    custom(server, "ServiceL2Status").find((object) => words(object).startsWith("shop/web"))?.metadata.uid,
+    custom(server, "ServiceL2Status").find((object) => describe(object).startsWith("shop/web"))?.metadata.uid,
     web?.metadata.uid,
   )
   api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/all": [] }))
@@ -65,7 +65,7 @@ test("layer 2: only the new announcer deletes the previous announcer's object", 
   two.desiredServiceStatuses(desired("layer2", "node-2", {}))
   two.desiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
   one.clearDesiredState()
-  await until(() => said(server).includes("shop/web@node-2 "), "the second holder")
+  await until(() => summarize(server).includes("shop/web@node-2 "), "the second holder")
   await until(() => show(server) === "shop/db@node-1 ; shop/web@node-2 ", "the first one's leftover gone")
   one.desiredServiceStatuses(desired("layer2", "node-1", {}))
   await until(() => show(server) === "shop/web@node-2 ", "own leftovers removed, the other's kept")
@@ -75,7 +75,7 @@ test("layer 2: only the new announcer deletes the previous announcer's object", 
 test("BGP: each node writes its own object, and none without peers", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [one, two] = [(await client()).api, (await client()).api]
-  const show = () => said(server, "ServiceBGPStatus").join("; ")
+  const show = () => summarize(server, "ServiceBGPStatus").join("; ")
   one.desiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor-b", "tor-a"] }))
   two.desiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor-a"], "shop/db": [] }))
   await until(() => show() === "shop/web@node-1 tor-a,tor-b; shop/web@node-2 tor-a", "both nodes")
@@ -119,7 +119,7 @@ test("deleted or edited objects are restored, and unlabelled ones are ignored", 
     metadata: { name: "l2-twin", namespace: ours, labels: { ...first()?.metadata.labels } },
   })
   await until(() => custom(server, "ServiceL2Status").length === 2, "the twin gone")
-  t.deepEqual(custom(server, "ServiceL2Status").map(words).sort(), [right, "undefined/undefined@undefined "])
+  t.deepEqual(custom(server, "ServiceL2Status").map(describe).sort(), [right, "undefined/undefined@undefined "])
 })
 
 test("an object with the wrong node is recreated, because the field is immutable", async (t) => {
@@ -146,7 +146,7 @@ test("a restarted speaker adopts existing objects and deletes stale ones", async
   const next = pod("speaker-2")
   const { api: before } = await client("speaker-1")
   before.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/old": [] }))
-  await until(() => said(server).length === 2 && !show(server).includes("undefined"), "the predecessor's")
+  await until(() => summarize(server).length === 2 && !show(server).includes("undefined"), "the predecessor's")
   const uids = () => custom(server, "ServiceL2Status").map(({ metadata }) => metadata.uid)
   const known = uids()
   await before.stop()
@@ -220,7 +220,7 @@ test("without the watch nothing is written twice, and deletions are found by dir
   for (const list of [["eth1"], ["eth2"], ["eth0"]])
     api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [], "shop/web": list }))
   await until(() => api.writeCounts().servicel2statuses.active === 0 && show(server) === both, "as it was")
-  const web = custom(server, "ServiceL2Status").find((object) => words(object).startsWith("shop/web"))
+  const web = custom(server, "ServiceL2Status").find((object) => describe(object).startsWith("shop/web"))
   server.objects.delete("metallb.io/v1beta1", "ServiceL2Status", web?.metadata.name ?? "", ours)
   await until(() => show(server) === both, "made again")
   server.chaos.errorRate = 0
@@ -242,8 +242,8 @@ test("reading the own Pod is retried on server errors, and skipped if the Pod do
   await until(() => show(server, "ServiceBGPStatus") === "shop/web@node-1 tor", "written")
   t.is(listOf(objectAt(custom(server, "ServiceBGPStatus")[0], "metadata")["ownerReferences"]).length, 1)
 
-  const { api: homeless } = await client("nobody")
-  homeless.desiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor"], "shop/db": ["tor"] }))
+  const { api: withoutPod } = await client("nobody")
+  withoutPod.desiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor"], "shop/db": ["tor"] }))
   await until(() => custom(server, "ServiceBGPStatus").length === 3, "written without an owner")
   t.is(log.lines.filter((line) => line.includes("there is no Pod metallb-system/nobody")).length, 1)
 })

@@ -30,7 +30,7 @@ const desired = (nodeName: string, sessions: Record<string, SessionState>): Desi
   sessions: new Map(Object.entries(sessions)),
 })
 const objects = ({ objects }: EmbeddedApi) => objects.list(group, kind, ours)
-const said = (server: EmbeddedApi): string =>
+const summarize = (server: EmbeddedApi): string =>
   objects(server)
     .map((object) => `${object.metadata.name} ${String(objectAt(object, "status")["bgpStatus"])}`)
     .sort()
@@ -41,7 +41,7 @@ test("each session has one object with its owner and state, which is deleted wit
   const own = pod("speaker-1")
   const { api } = await client("speaker-1")
   api.desiredSessionStates(desired("node-1", { router: down, "ha.pair": { ...down, vrf: "red" } }))
-  await until(() => /^node-1\.ha\.pair-[0-9a-f]{10} Active; node-1\.router Active$/.test(said(server)), "both")
+  await until(() => /^node-1\.ha\.pair-[0-9a-f]{10} Active; node-1\.router Active$/.test(summarize(server)), "both")
   const find = () => objects(server).find(({ metadata }) => metadata.name === "node-1.router")
   t.deepEqual(find()?.metadata.labels, { "troupe.dev/node": "node-1", "troupe.dev/peer": "router" })
   t.deepEqual(objectAt(find(), "metadata")["ownerReferences"], [
@@ -58,7 +58,7 @@ test("each session has one object with its owner and state, which is deleted wit
 
   const { uid } = find()?.metadata ?? {}
   api.desiredSessionStates(desired("node-1", { router: up }))
-  await until(() => said(server) === "node-1.router Established", "the other one gone, this one up")
+  await until(() => summarize(server) === "node-1.router Established", "the other one gone, this one up")
   t.is(find()?.metadata.uid, uid)
   t.deepEqual(find()?.["status"], {
     bgpStatus: "Established",
@@ -76,15 +76,15 @@ test("an edited or deleted object is restored, and those of other nodes are igno
   one.desiredSessionStates(desired("node-1", { router: up }))
   two.desiredSessionStates(desired("node-2", { router: down }))
   const both = "node-1.router Established; node-2.router Active"
-  await until(() => said(server) === both, "both")
+  await until(() => summarize(server) === both, "both")
   const at = `/apis/${group}/namespaces/${ours}/bgpsessionstates/node-1.router`
   await send(server, "PATCH", `${at}/status`, { status: { bgpStatus: "Idle", lastError: "by hand" } })
-  await until(() => said(server) === both, "as it was")
+  await until(() => summarize(server) === both, "as it was")
   const { uid } = objects(server)[0]?.metadata ?? {}
   server.objects.delete(group, kind, "node-1.router", ours)
-  await until(() => said(server) === both && objects(server)[0]?.metadata.uid !== uid, "there again")
+  await until(() => summarize(server) === both && objects(server)[0]?.metadata.uid !== uid, "there again")
   one.desiredSessionStates(desired("node-1", {}))
-  await until(() => said(server) === "node-2.router Active", "only its own gone")
+  await until(() => summarize(server) === "node-2.router Active", "only its own gone")
   t.pass()
 })
 
@@ -102,7 +102,7 @@ test("stale objects of removed peers are deleted after a restart", async (t) => 
   })
   const { api } = await client()
   api.desiredSessionStates(desired("node-1", { router: up }))
-  await until(() => said(server) === "node-1.router Established", "the new one alone")
+  await until(() => summarize(server) === "node-1.router Established", "the new one alone")
   t.pass()
 })
 
@@ -121,13 +121,13 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
     await cluster.value.close()
     await server.close()
   })
-  const complaints = () => log.lines.filter((line) => line.includes("the cluster has no CRD for BGPSessionState"))
+  const warnings = () => log.lines.filter((line) => line.includes("the cluster has no CRD for BGPSessionState"))
   api.desiredSessionStates(desired("node-1", { router: down }))
-  await until(() => complaints().length > 0, "it is said")
+  await until(() => warnings().length > 0, "it is said")
   await until(() => api.writeCounts().bgpsessionstates.rounds >= 3, "looked at again and again")
-  t.is(complaints().length, 1)
+  t.is(warnings().length, 1)
   t.is(api.writeCounts().bgpsessionstates.retries, 0)
   const definition = definitions.find(({ spec }) => spec.names.kind === kind)
   await send(server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition, "application/json")
-  await until(() => said(server) === "node-1.router Active", "written")
+  await until(() => summarize(server) === "node-1.router Active", "written")
 })

@@ -26,7 +26,7 @@ const object = (kind: string, name: string, spec: object, version = "v1beta1", n
   metadata: { name, namespace },
   spec,
 })
-const asked = (operation: string, object: unknown, more: object = {}) => ({
+const admissionReview = (operation: string, object: unknown, more: object = {}) => ({
   apiVersion: "admission.k8s.io/v1",
   kind: "AdmissionReview",
   request: { uid: "u-1", operation, ...(operation === "DELETE" ? { oldObject: object } : { object }), ...more },
@@ -44,18 +44,21 @@ test("a pool is validated against the API server's current objects", async (t) =
   const { server, post } = await start(t)
   const pool = (name: string) => object("IPAddressPool", name, { addresses: ["192.0.2.0/24"] })
   const path = pathOf("IPAddressPool")
-  t.deepEqual(answered(await post(path, asked("CREATE", pool("b")))), allowed)
+  t.deepEqual(answered(await post(path, admissionReview("CREATE", pool("b")))), allowed)
   server.objects.create(pool("a"))
   const overlap = 'CIDR "192.0.2.0/24" in pool "b" overlaps with already defined CIDR "192.0.2.0/24"'
-  t.deepEqual(answered(await post(path, asked("CREATE", pool("b")))), denied(overlap))
-  t.deepEqual(answered(await post(path, asked("UPDATE", pool("a")))), allowed)
-  t.deepEqual(answered(await post(path, asked("DELETE", pool("a")))), allowed)
+  t.deepEqual(answered(await post(path, admissionReview("CREATE", pool("b")))), denied(overlap))
+  t.deepEqual(answered(await post(path, admissionReview("UPDATE", pool("a")))), allowed)
+  t.deepEqual(answered(await post(path, admissionReview("DELETE", pool("a")))), allowed)
 })
 
 test("a response has the version and uid of the request, and warnings", async (t) => {
   const { post } = await start(t)
   const peer = object("BGPPeer", "p", { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", disableMP: true }, "v1beta2")
-  const answer = await post(pathOf("BGPPeer"), { ...asked("CREATE", peer), apiVersion: "admission.k8s.io/v1beta1" })
+  const answer = await post(pathOf("BGPPeer"), {
+    ...admissionReview("CREATE", peer),
+    apiVersion: "admission.k8s.io/v1beta1",
+  })
   t.is(answer.status, 200)
   t.is(answer.type, "application/json")
   t.deepEqual(JSON.parse(answer.body), {
@@ -74,7 +77,7 @@ test("deleting a BFD profile that a peer references is denied", async (t) => {
     object("BGPPeer", "p", { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1", bfdProfile: "fast" }, "v1beta2"),
   )
   const remove = async (name: string) =>
-    answered(await post(pathOf("BFDProfile"), asked("DELETE", object("BFDProfile", name, {}))))
+    answered(await post(pathOf("BFDProfile"), admissionReview("DELETE", object("BFDProfile", name, {}))))
   t.deepEqual(await remove("fast"), denied("failed to delete BFDProfile fast, used by BGPPeer p"))
   t.deepEqual(await remove("slow"), allowed)
 })
@@ -82,9 +85,12 @@ test("deleting a BFD profile that a peer references is denied", async (t) => {
 test("the namespace is checked, and is taken from the request if the object has none", async (t) => {
   const { post } = await start(t)
   const pool = { ...object("IPAddressPool", "p", { addresses: ["192.0.2.0/24"] }), metadata: { name: "p" } }
-  const answer = await post(pathOf("IPAddressPool"), asked("CREATE", pool, { namespace: "default" }))
+  const answer = await post(pathOf("IPAddressPool"), admissionReview("CREATE", pool, { namespace: "default" }))
   t.deepEqual(answered(answer), denied("resource must be created in metallb-system namespace"))
-  t.deepEqual(answered(await post(pathOf("IPAddressPool"), asked("CREATE", pool, { namespace: ours }))), allowed)
+  t.deepEqual(
+    answered(await post(pathOf("IPAddressPool"), admissionReview("CREATE", pool, { namespace: ours }))),
+    allowed,
+  )
 })
 
 test("without the API server everything is denied, and the message names the failed list", async (t) => {
@@ -97,7 +103,7 @@ test("without the API server everything is denied, and the message names the fai
   const answering = createWebhooks({ cluster, namespace: ours, log: memoryLog() })
   const judge = async (kind: string, list: string, spec: object, version?: string) => {
     fake.intercept(({ url }) => url.pathname.endsWith(`/${list}`), status(403, "Forbidden", `no ${list} for you`))
-    const body = JSON.stringify(asked("CREATE", object(kind, "x", spec, version)))
+    const body = JSON.stringify(admissionReview("CREATE", object(kind, "x", spec, version)))
     const answer = await answering.answer({
       method: "POST",
       path: pathOf(kind),
@@ -132,7 +138,7 @@ test("without the API server everything is denied, and the message names the fai
 test("a malformed request gets a 400 with the reason", async (t) => {
   const { post, answering, log } = await start(t)
   const path = pathOf("IPAddressPool")
-  const good = asked("CREATE", object("IPAddressPool", "p", { addresses: ["192.0.2.0/24"] }))
+  const good = admissionReview("CREATE", object("IPAddressPool", "p", { addresses: ["192.0.2.0/24"] }))
   for (const [what, body, pattern] of [
     ["no JSON", "{", /^the body is not JSON$/],
     ["no review", "{}", /^the body is not an AdmissionReview of /],
@@ -148,13 +154,17 @@ test("a malformed request gets a 400 with the reason", async (t) => {
     t.regex(status.message, pattern, what)
   }
   for (const [what, body, pattern] of [
-    ["no object", asked("CREATE", undefined), /^request.object is not an object$/],
-    ["no old object", asked("DELETE", undefined), /^request.oldObject is not an object$/],
-    ["CONNECT", asked("CONNECT", {}), /^request.operation "CONNECT" is not reviewed here$/],
-    ["another kind", asked("CREATE", object("Community", "c", {})), /^request.object is not a valid IPAddressPool of /],
+    ["no object", admissionReview("CREATE", undefined), /^request.object is not an object$/],
+    ["no old object", admissionReview("DELETE", undefined), /^request.oldObject is not an object$/],
+    ["CONNECT", admissionReview("CONNECT", {}), /^request.operation "CONNECT" is not reviewed here$/],
+    [
+      "another kind",
+      admissionReview("CREATE", object("Community", "c", {})),
+      /^request.object is not a valid IPAddressPool of /,
+    ],
     [
       "a spec of another shape",
-      asked("CREATE", object("IPAddressPool", "p", { addresses: "all" })),
+      admissionReview("CREATE", object("IPAddressPool", "p", { addresses: "all" })),
       /^IPAddressPool p: spec.addresses must be a list/,
     ],
   ] as const) {
@@ -179,13 +189,20 @@ test("a malformed request gets a 400 with the reason", async (t) => {
 test("conversion converts all objects or none, and responds in the request's version", async (t) => {
   const { post } = await start(t)
   const spec = { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1" }
-  const question = (objects: readonly unknown[], desiredAPIVersion = "metallb.io/v1beta1", version = "v1beta1") => ({
+  const conversionReview = (
+    objects: readonly unknown[],
+    desiredAPIVersion = "metallb.io/v1beta1",
+    version = "v1beta1",
+  ) => ({
     apiVersion: `apiextensions.k8s.io/${version}`,
     kind: "ConversionReview",
     request: { uid: "c-1", desiredAPIVersion, objects },
   })
   for (const version of ["v1beta1", "v1"]) {
-    const answer = await post("/convert", question([object("BGPPeer", "p", spec, "v1beta2")], undefined, version))
+    const answer = await post(
+      "/convert",
+      conversionReview([object("BGPPeer", "p", spec, "v1beta2")], undefined, version),
+    )
     t.deepEqual(JSON.parse(answer.body), {
       apiVersion: `apiextensions.k8s.io/${version}`,
       kind: "ConversionReview",
@@ -207,7 +224,7 @@ test("conversion converts all objects or none, and responds in the request's ver
     [[object("BGPPeer", "p", spec, "v1beta2")], "metallb.io/v2", /cannot convert to "metallb.io\/v2"/],
     ["x", undefined, /not a list/],
   ] as const) {
-    const answer = await post("/convert", question(objects as readonly unknown[], desired))
+    const answer = await post("/convert", conversionReview(objects as readonly unknown[], desired))
     t.is(answer.status, 200)
     const { result, convertedObjects } = answered(answer) as {
       result: { status: string; message: string }

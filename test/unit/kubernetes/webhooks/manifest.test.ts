@@ -11,7 +11,7 @@ const documents = parseAllDocuments(readFileSync(file, "utf8")).map((document): 
 
 test("deploy/webhooks.yaml matches the served webhooks", (t) => {
   const configuration = documents.find((document) => objectAt(document)["kind"] === "ValidatingWebhookConfiguration")
-  const asked = listOf(objectAt(configuration)["webhooks"]).map((webhook) => {
+  const declared = listOf(objectAt(configuration)["webhooks"]).map((webhook) => {
     const [rule] = listOf(objectAt(webhook)["rules"]).map((rule) => objectAt(rule))
     return {
       name: objectAt(webhook)["name"],
@@ -30,7 +30,7 @@ test("deploy/webhooks.yaml matches the served webhooks", (t) => {
     resource: [resource],
     operations: [...operations],
   }))
-  t.deepEqual(asked, answered as unknown as typeof asked)
+  t.deepEqual(declared, answered as unknown as typeof declared)
   t.true(caBundleTargets.some(({ name }) => name === objectAt(configuration, "metadata")["name"]))
 })
 

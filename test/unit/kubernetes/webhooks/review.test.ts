@@ -5,7 +5,7 @@ import type { ConfigurationKind } from "../../../../config/validation-error.ts"
 import type { Operation } from "../../../../kubernetes/webhooks/rules.ts"
 import { bgpNamed, communityNamed, l2Named, node, peerNamed, poolNamed } from "../../../support/configuration.ts"
 
-const home = "metallb-system"
+const installNamespace = "metallb-system"
 const operations: readonly Operation[] = ["CREATE", "UPDATE", "DELETE"]
 const kinds: readonly ConfigurationKind[] = [
   "IPAddressPool",
@@ -20,7 +20,7 @@ const request = (
   kind: ConfigurationKind,
   operation: Operation,
   object: ResourceFacts<unknown>,
-  namespace = home,
+  namespace = installNamespace,
 ): ReviewRequest => ({ kind, operation, namespace, object: object as ResourceFacts })
 const plain = (name = "x") => poolNamed(name, { addresses: [] })
 
@@ -41,10 +41,10 @@ for (const kind of kinds) {
   for (const operation of operations) {
     test(`${operation} ${kind} reads the right kinds and handles another namespace`, (t) => {
       const wanted = needed[kind][operation]
-      const here = prepareReview(request(kind, operation, plain()), home)
+      const here = prepareReview(request(kind, operation, plain()), installNamespace)
       if (wanted.length > 0) t.deepEqual(here, { needed: [...wanted] } as typeof here)
       else t.deepEqual(here, { review: { decision: "allowed", warnings: [] } })
-      const elsewhere = prepareReview(request(kind, operation, plain(), "default"), home)
+      const elsewhere = prepareReview(request(kind, operation, plain(), "default"), installNamespace)
       if (operation === "CREATE") {
         const text = "resource must be created in metallb-system namespace"
         t.deepEqual(elsewhere, { review: { decision: "denied", text } })
@@ -175,14 +175,14 @@ for (const [what, kind, object, existing, text] of rows) {
   for (const operation of ["CREATE", "UPDATE"] as const) {
     test(`${operation} ${kind}, ${what}: ${text === undefined ? "allowed" : "denied"}`, (t) => {
       const expected = text === undefined ? { decision: "allowed", warnings: [] } : { decision: "denied", text }
-      t.deepEqual(review(request(kind, operation, object), existing, home) as unknown, expected)
+      t.deepEqual(review(request(kind, operation, object), existing, installNamespace) as unknown, expected)
     })
   }
 }
 
 test("up to ten errors are reported, with MetalLB's first", (t) => {
   const wrong = poolNamed("p", { addresses: Array.from({ length: 12 }, (_, i) => `bad${i}`) })
-  const denied = review(request("IPAddressPool", "CREATE", wrong), { pools: [] }, home)
+  const denied = review(request("IPAddressPool", "CREATE", wrong), { pools: [] }, installNamespace)
   if (denied.decision !== "denied") return t.fail("allowed")
   const lines = denied.text.split("\n")
   t.is(lines.length, 11)
@@ -193,16 +193,18 @@ test("up to ten errors are reported, with MetalLB's first", (t) => {
 test("disableMP gives a warning only on creation, and never bypasses validation", (t) => {
   const marked = peerNamed("p", { ...peer, disableMP: true })
   const answer = (operation: Operation, object: ResourceFacts<unknown>) =>
-    review(request("BGPPeer", operation, object), {}, home)
+    review(request("BGPPeer", operation, object), {}, installNamespace)
   t.deepEqual(answer("CREATE", marked), { decision: "allowed", warnings: [deprecated] })
   t.deepEqual(answer("UPDATE", marked), { decision: "allowed", warnings: [] })
   t.is(answer("CREATE", peerNamed("p", { ...peer, myASN: 0, disableMP: true })).decision, "denied")
-  t.like(prepareReview(request("BGPPeer", "CREATE", marked, "default"), home), { review: { decision: "denied" } })
+  t.like(prepareReview(request("BGPPeer", "CREATE", marked, "default"), installNamespace), {
+    review: { decision: "denied" },
+  })
 })
 
 test("only an unused BFD profile can be deleted", (t) => {
   const existing = { peers: [peerNamed("p", peer), peerNamed("q", { ...peer, bfdProfile: "fast" })] }
-  const gone = (name: string) => review(request("BFDProfile", "DELETE", plain(name)), existing, home)
+  const gone = (name: string) => review(request("BFDProfile", "DELETE", plain(name)), existing, installNamespace)
   t.deepEqual(gone("fast"), { decision: "denied", text: "failed to delete BFDProfile fast, used by BGPPeer q" })
   t.deepEqual(gone("slow"), { decision: "allowed", warnings: [] })
 })
@@ -211,11 +213,14 @@ test("two BGPPeers with one address get a warning, and are denied in the FRR mod
   const spec = { myASN: 1, peerASN: 2, peerAddress: "192.0.2.1" }
   const existing = { peers: [peerNamed("a", spec)], nodes: [node("n1")] }
   const create = (more: object) => request("BGPPeer", "CREATE", peerNamed("b", { ...spec, ...more }))
-  t.regex(JSON.stringify(review(create({}), existing, home)), /"allowed".*BGPPeers a and b both connect to 192.0.2.1/)
+  t.regex(
+    JSON.stringify(review(create({}), existing, installNamespace)),
+    /"allowed".*BGPPeers a and b both connect to 192.0.2.1/,
+  )
   for (const more of [{ vrf: "red" }, { nodeSelectors: [{ matchLabels: { rack: "2" } }] }])
-    t.deepEqual(review(create(more), existing, home), { decision: "allowed", warnings: [] })
+    t.deepEqual(review(create(more), existing, installNamespace), { decision: "allowed", warnings: [] })
   const peerAddress = "192.0.2.2"
   for (const mode of ["frr", "frr-k8s"] as const)
     for (const more of [{}, { peerAddress, myASN: 3 }, { peerAddress, routerID: "1.1.1.1" }])
-      t.regex(JSON.stringify(review(create(more), existing, home, mode)), /"denied".*FRR mode/)
+      t.regex(JSON.stringify(review(create(more), existing, installNamespace, mode)), /"denied".*FRR mode/)
 })

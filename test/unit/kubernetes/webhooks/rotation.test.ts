@@ -32,14 +32,14 @@ const pem = (base64: unknown) => Buffer.from(textOf(base64), "base64").toString(
 async function start(t: ExecutionContext, { configured = true } = {}) {
   const { server, client, log, time } = await embeddedCluster(t)
   if (configured) server.objects.create(configuration)
-  const begun: { stop(): Promise<void> }[] = []
-  t.teardown(() => Promise.all(begun.map((rotation) => rotation.stop())))
+  const started: { stop(): Promise<void> }[] = []
+  t.teardown(() => Promise.all(started.map((rotation) => rotation.stop())))
   const rotate = async (clock = time) => {
     const { cluster } = await client()
     const served: KeyPair[] = []
     const serve = (pair: KeyPair) => void served.push(pair)
     const rotation = rotateCertificates({ cluster, namespace: ours, secretName, dnsName, serve, log, time: clock })
-    begun.push(rotation)
+    started.push(rotation)
     return { served, rotation }
   }
   const secret = () => server.objects.get("v1", "Secret", secretName, ours)
@@ -166,8 +166,8 @@ test("a missing webhook configuration is logged once, and gets the CA when it ap
   const { server, log, rotate, data, bundles } = await start(t, { configured: false })
   const { served } = await rotate()
   await until(() => served.length > 0, "served")
-  const said = log.lines.filter((line) => line.includes("there is no ValidatingWebhookConfiguration"))
-  t.is(said.length, 1)
+  const logged = log.lines.filter((line) => line.includes("there is no ValidatingWebhookConfiguration"))
+  t.is(logged.length, 1)
   server.objects.create(configuration)
   await until(() => bundles().length === 3 && bundles().every((bundle) => bundle === data("ca.crt")), "injected")
 })

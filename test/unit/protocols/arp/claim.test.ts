@@ -24,10 +24,10 @@ const rows: readonly [name: string, frame: Uint8Array, expected: string][] = [
 for (const [name, frame, expected] of rows) {
   test(`claims: ${name}`, (t) => {
     const claim = decodeArpClaim(frame)
-    const said = claim.ok
+    const summary = claim.ok
       ? `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "asked"}`
       : claim.error.kind
-    t.is(said, expected)
+    t.is(summary, expected)
   })
 }
 

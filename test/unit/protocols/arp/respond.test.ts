@@ -8,7 +8,7 @@ import { decodeFrame } from "../../../../protocols/ethernet/frame.ts"
 import { broadcastMac } from "../../../../protocols/ethernet/mac.ts"
 import { bytes, captured, ip, mac } from "../../../support/arp/frames.ts"
 
-const asker = mac("02:00:00:00:00:0a")
+const clientMac = mac("02:00:00:00:00:0a")
 const ours = mac("02:00:00:00:00:0c")
 const answers: ResponderTable = new Map([
   [ip("10.9.0.2"), "here"],
@@ -16,9 +16,9 @@ const answers: ResponderTable = new Map([
 ])
 
 const request = (targetIp: string, change: { to?: Uint8Array; operation?: number; senderIp?: string } = {}) =>
-  arpFrame(change.to ?? broadcastMac, asker, {
+  arpFrame(change.to ?? broadcastMac, clientMac, {
     operation: change.operation ?? operations.request,
-    senderMac: asker,
+    senderMac: clientMac,
     senderIp: ip(change.senderIp ?? "10.9.0.1"),
     targetMac: new Uint8Array(6),
     targetIp: ip(targetIp),
@@ -35,12 +35,12 @@ function replyIn(verdict: ArpVerdict) {
 
 test("a captured request for an announced address is answered with the interface's MAC", (t) => {
   t.deepEqual(replyIn(respond(bytes(captured.request), ours, answers)), {
-    destination: asker,
+    destination: clientMac,
     source: ours,
     operation: operations.reply,
     senderMac: ours,
     senderIp: ip("10.9.0.2"),
-    targetMac: asker,
+    targetMac: clientMac,
     targetIp: ip("10.9.0.1"),
   })
 })
@@ -48,7 +48,7 @@ test("a captured request for an announced address is answered with the interface
 test("the reply goes to the ARP sender address, not to the frame's source", (t) => {
   const relayed = request("10.9.0.2")
   relayed.set(mac("02:00:00:00:00:99"), 6)
-  t.deepEqual(replyIn(respond(relayed, ours, answers)).destination, asker)
+  t.deepEqual(replyIn(respond(relayed, ours, answers)).destination, clientMac)
 })
 
 test("a unicast request is answered", (t) => {
@@ -63,7 +63,7 @@ test("a reply shares no memory with the request", (t) => {
   const frame = request("10.9.0.2")
   const verdict = respond(frame, ours, answers)
   frame.fill(0)
-  t.deepEqual(replyIn(verdict).targetMac, asker)
+  t.deepEqual(replyIn(verdict).targetMac, clientMac)
 })
 
 function ownFrame(at: number): Uint8Array {
@@ -145,9 +145,9 @@ test("arbitrary bytes never throw, and only announced addresses get a reply", (t
 })
 
 test("an announcement is a gratuitous request and a gratuitous reply, both broadcast (RFC 5227 §3)", (t) => {
-  const [asked, replied] = gratuitousFrames(asker, ip("10.9.0.1"))
-  t.deepEqual(asked.subarray(0, 42), bytes(captured.gratuitous).subarray(0, 42))
-  const expected = asked.slice()
+  const [target, replied] = gratuitousFrames(clientMac, ip("10.9.0.1"))
+  t.deepEqual(target.subarray(0, 42), bytes(captured.gratuitous).subarray(0, 42))
+  const expected = target.slice()
   expected[21] = operations.reply
   t.deepEqual(replied, expected)
 })

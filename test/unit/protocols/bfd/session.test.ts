@@ -26,7 +26,7 @@ const packet = (state: State, more: Partial<Packet> = {}): Packet => ({
   requiredMinEchoRxUs: 0,
   ...more,
 })
-const hear = (state: State, more: Partial<Packet> = {}): Event => ({ kind: "received", packet: packet(state, more) })
+const receive = (state: State, more: Partial<Packet> = {}): Event => ({ kind: "received", packet: packet(state, more) })
 const expire = (timer: "transmit" | "detect" | "echo" | "echo-detect"): Event => ({ kind: "timer", timer })
 
 /** Effects in one line each, as a person would read them. */
@@ -49,7 +49,7 @@ function brief(effect: Effect): string {
 }
 
 /** Plays the events and gives the state after the last of them with what that one led to. */
-function play(from: Session, ...events: readonly Event[]): { session: Session; did: string[] } {
+function run(from: Session, ...events: readonly Event[]): { session: Session; did: string[] } {
   let session = from
   let did: string[] = []
   for (const event of events) {
@@ -61,33 +61,33 @@ function play(from: Session, ...events: readonly Event[]): { session: Session; d
 }
 
 const enable: Event = { kind: "enable" }
-const begun = (more: Partial<Settings> = {}): Session =>
-  play(newSession({ ...settings, ...more }, ours), enable).session
+const started = (more: Partial<Settings> = {}): Session =>
+  run(newSession({ ...settings, ...more }, ours), enable).session
 /** Up, and the Poll Sequence that follows is over. */
 const up = (more: Partial<Settings> = {}, peer: Partial<Packet> = {}): Session =>
-  play(begun(more), hear("down", peer), hear("up", peer), hear("up", { final: true, ...peer })).session
+  run(started(more), receive("down", peer), receive("up", peer), receive("up", { final: true, ...peer })).session
 
 test("§6.8.3: a session that is not Up sends at most once a second", (t) => {
-  t.deepEqual(play(newSession(settings, ours), enable).did, [
+  t.deepEqual(run(newSession(settings, ours), enable).did, [
     "admin-down -> down",
     "send down diag 0 tx 1000 rx 60 to 0",
     "transmit in 1000",
   ])
-  t.deepEqual(play(begun({ desiredMinTxUs: 2_000_000 }), expire("transmit")).did, [
+  t.deepEqual(run(started({ desiredMinTxUs: 2_000_000 }), expire("transmit")).did, [
     "send down diag 0 tx 2000 rx 60 to 0",
     "transmit in 2000",
   ])
 })
 
 test("§6.2: the three-way handshake completes on the side whose packet arrives first", (t) => {
-  const first = play(begun(), hear("down", { yourDiscriminator: 0 }))
+  const first = run(started(), receive("down", { yourDiscriminator: 0 }))
   t.deepEqual(first.did, [
     "down -> init",
     `send init diag 0 tx 1000 rx 60 to ${theirs}`,
     "transmit in 1000",
     "detect in 500",
   ])
-  const second = play(first.session, hear("init"))
+  const second = run(first.session, receive("init"))
   t.deepEqual(second.did, [
     "init -> up",
     `send up P diag 0 tx 50 rx 60 to ${theirs}`,
@@ -116,24 +116,24 @@ const cells: readonly (readonly [from: State, heard: State, to: State])[] = [
 ]
 const startOf: Readonly<Record<State, () => Session>> = {
   "admin-down": () => newSession(settings, ours),
-  down: () => begun(),
-  init: () => play(begun(), hear("down")).session,
+  down: () => started(),
+  init: () => run(started(), receive("down")).session,
   up: () => up(),
 }
-for (const [from, heard, to] of cells) {
-  test(`§6.8.6: ${from} goes to ${to} when the peer signals ${heard}`, (t) => {
+for (const [from, received, to] of cells) {
+  test(`§6.8.6: ${from} goes to ${to} when the peer signals ${received}`, (t) => {
     const before = startOf[from]()
     t.is(before.state, from)
-    t.is(play(before, hear(heard)).session.state, to)
+    t.is(run(before, receive(received)).session.state, to)
   })
 }
 
 test("§6.8.6: AdminDown discards packets, including Polls", (t) => {
-  t.deepEqual(play(play(up(), { kind: "disable" }).session, hear("up", { poll: true })).did, [])
+  t.deepEqual(run(run(up(), { kind: "disable" }).session, receive("up", { poll: true })).did, [])
 })
 
 test("§6.8.6: the diagnostic of a session that the peer took down is 3", (t) => {
-  const { did, session } = play(up(), hear("down", { diagnostic: 1 }))
+  const { did, session } = run(up(), receive("down", { diagnostic: 1 }))
   t.deepEqual(did.slice(0, 2), ["up -> down", `send down diag 3 tx 1000 rx 60 to ${theirs}`])
   t.is(session.remote?.diagnostic, 1)
 })
@@ -141,7 +141,7 @@ test("§6.8.6: the diagnostic of a session that the peer took down is 3", (t) =>
 test("§6.8.4: after the detection time, the session is Down with diagnostic 1 and clears the remote discriminator", (t) => {
   const before = up()
   t.is(detectionTimeUs(before), 5 * 100_000)
-  const { did, session } = play(before, expire("detect"))
+  const { did, session } = run(before, expire("detect"))
   t.deepEqual(did, ["up -> down", "send down diag 1 tx 1000 rx 60 to 0", "transmit in 1000"])
   t.is(session.remote, undefined)
 })
@@ -163,22 +163,22 @@ test("§6.8.7: the transmit interval is the larger of both, reduced by up to 25 
 })
 
 test("§6.8.7: no periodic packets are sent if the peer's Required Min RX Interval is zero", (t) => {
-  const asked = play(up(), hear("up", { requiredMinRxUs: 0 }))
-  t.deepEqual(asked.did, ["no transmit", "detect in 500"])
-  t.deepEqual(play(asked.session, hear("up", { requiredMinRxUs: 40_000 })).did, ["transmit in 50", "detect in 500"])
+  const result = run(up(), receive("up", { requiredMinRxUs: 0 }))
+  t.deepEqual(result.did, ["no transmit", "detect in 500"])
+  t.deepEqual(run(result.session, receive("up", { requiredMinRxUs: 40_000 })).did, ["transmit in 50", "detect in 500"])
 })
 
 test("§6.8.7: a peer in demand mode gets no periodic packets once both are Up, except for a Poll Sequence", (t) => {
-  const quiet = play(up(), hear("up", { demand: true }))
+  const quiet = run(up(), receive("up", { demand: true }))
   t.deepEqual(quiet.did, ["no transmit", "detect in 500"])
-  const changed = play(quiet.session, { kind: "settings", settings: { ...settings, requiredMinRxUs: 30_000 } })
+  const changed = run(quiet.session, { kind: "settings", settings: { ...settings, requiredMinRxUs: 30_000 } })
   t.deepEqual(changed.did, [`send up P diag 0 tx 50 rx 30 to ${theirs}`, "transmit in 50"])
-  t.deepEqual(play(changed.session, hear("up", { demand: true, final: true })).did, ["no transmit", "detect in 500"])
+  t.deepEqual(run(changed.session, receive("up", { demand: true, final: true })).did, ["no transmit", "detect in 500"])
 })
 
 test("§6.8.7: a Poll is answered at once, without respect to timer or state, with the Poll bit clear", (t) => {
   for (const from of ["down", "init", "up"] as const) {
-    const { did } = play(startOf[from](), hear(from === "down" ? "up" : from, { poll: true, requiredMinRxUs: 0 }))
+    const { did } = run(startOf[from](), receive(from === "down" ? "up" : from, { poll: true, requiredMinRxUs: 0 }))
     t.true(
       did.some((line) => / F diag/.test(line) && !line.includes(" P")),
       from,
@@ -187,65 +187,65 @@ test("§6.8.7: a Poll is answered at once, without respect to timer or state, wi
 })
 
 test("§6.1: a passive session sends only while it receives packets", (t) => {
-  const first = play(newSession({ ...settings, passive: true }, ours), enable)
+  const first = run(newSession({ ...settings, passive: true }, ours), enable)
   t.deepEqual(first.did, ["admin-down -> down"])
-  const heard = play(first.session, hear("down", { yourDiscriminator: 0 }))
-  t.true(heard.did.includes("transmit in 1000"))
-  const lost = play(heard.session, expire("detect"))
+  const received = run(first.session, receive("down", { yourDiscriminator: 0 }))
+  t.true(received.did.includes("transmit in 1000"))
+  const lost = run(received.session, expire("detect"))
   t.deepEqual(lost.did, ["init -> down", "no transmit"])
 })
 
 test("§6.8.3: a longer TX interval waits for the Final, and a longer RX interval does not", (t) => {
-  const asked = play(up(), {
+  const result = run(up(), {
     kind: "settings",
     settings: { ...settings, desiredMinTxUs: 200_000, requiredMinRxUs: 200_000 },
   })
-  t.deepEqual(asked.did, [`send up P diag 0 tx 200 rx 200 to ${theirs}`, "transmit in 50"])
-  t.is(detectionTimeUs(asked.session), 5 * 200_000)
-  t.deepEqual(play(asked.session, expire("transmit")).did, [
+  t.deepEqual(result.did, [`send up P diag 0 tx 200 rx 200 to ${theirs}`, "transmit in 50"])
+  t.is(detectionTimeUs(result.session), 5 * 200_000)
+  t.deepEqual(run(result.session, expire("transmit")).did, [
     `send up P diag 0 tx 200 rx 200 to ${theirs}`,
     "transmit in 50",
   ])
-  const agreed = play(asked.session, hear("up", { final: true }), expire("transmit"))
+  const agreed = run(result.session, receive("up", { final: true }), expire("transmit"))
   t.deepEqual(agreed.did, [`send up diag 0 tx 200 rx 200 to ${theirs}`, "transmit in 200"])
 })
 
 test("§6.8.3: a shorter TX interval applies at once, and a shorter RX interval waits for the Final", (t) => {
   const before = up({ desiredMinTxUs: 200_000, requiredMinRxUs: 200_000 })
-  const asked = play(before, {
+  const result = run(before, {
     kind: "settings",
     settings: { ...settings, desiredMinTxUs: 50_000, requiredMinRxUs: 150_000 },
   })
-  t.deepEqual(asked.did, [`send up P diag 0 tx 50 rx 150 to ${theirs}`, "transmit in 50"])
-  t.is(detectionTimeUs(asked.session), 5 * 200_000)
-  t.is(detectionTimeUs(play(asked.session, hear("up", { final: true })).session), 5 * 150_000)
+  t.deepEqual(result.did, [`send up P diag 0 tx 50 rx 150 to ${theirs}`, "transmit in 50"])
+  t.is(detectionTimeUs(result.session), 5 * 200_000)
+  t.is(detectionTimeUs(run(result.session, receive("up", { final: true })).session), 5 * 150_000)
 })
 
 test("§6.5: a change during a Poll Sequence begins another", (t) => {
   const change = (requiredMinRxUs: number): Event => ({ kind: "settings", settings: { ...settings, requiredMinRxUs } })
-  const twice = play(up(), change(200_000), change(300_000), hear("up", { final: true }), expire("transmit"))
+  const twice = run(up(), change(200_000), change(300_000), receive("up", { final: true }), expire("transmit"))
   t.deepEqual(twice.did, [`send up P diag 0 tx 50 rx 300 to ${theirs}`, "transmit in 50"])
-  const done = play(twice.session, hear("up", { final: true }), expire("transmit"))
+  const done = run(twice.session, receive("up", { final: true }), expire("transmit"))
   t.deepEqual(done.did, [`send up diag 0 tx 50 rx 300 to ${theirs}`, "transmit in 50"])
 })
 
 test("unchanged settings send nothing, and a new multiplier is sent immediately without a Poll", (t) => {
-  t.deepEqual(play(up(), { kind: "settings", settings }).did, [])
-  const { did } = play(up(), { kind: "settings", settings: { ...settings, detectMultiplier: 4 } })
+  t.deepEqual(run(up(), { kind: "settings", settings }).did, [])
+  const { did } = run(up(), { kind: "settings", settings: { ...settings, detectMultiplier: 4 } })
   t.deepEqual(did, [`send up diag 0 tx 50 rx 60 to ${theirs}`, "transmit in 50"])
 })
 
 test("§6.8.16: AdminDown is sent immediately with diagnostic 7, and for the peer's detection time", (t) => {
   t.is(adminDownLingerMs(up()), 150)
-  t.is(adminDownLingerMs(begun()), 0)
-  const { did, session } = play(up(), { kind: "disable" })
+  t.is(adminDownLingerMs(started()), 0)
+  const { did, session } = run(up(), { kind: "disable" })
   t.deepEqual(did, [
     "up -> admin-down",
     `send admin-down diag 7 tx 1000 rx 60 to ${theirs}`,
     "transmit in 1000",
     "no detect",
   ])
-  t.deepEqual(play(session, enable).did, [
+  t.deepEqual(run(session, enable).did, [
     "admin-down -> down",
     "send down diag 0 tx 1000 rx 60 to 0",
     "transmit in 1000",
@@ -254,33 +254,33 @@ test("§6.8.16: AdminDown is sent immediately with diagnostic 7, and for the pee
 
 test("§6.8.9: Echo packets are sent while Up and while the peer accepts them, at the slower of both rates", (t) => {
   const offer = { requiredMinEchoRxUs: 30_000 }
-  const start = play(begun({ echoIntervalUs: 20_000 }), hear("down", offer))
+  const start = run(started({ echoIntervalUs: 20_000 }), receive("down", offer))
   t.false(start.did.some((line) => line.startsWith("echo")))
-  const active = play(start.session, hear("up", offer))
+  const active = run(start.session, receive("up", offer))
   t.deepEqual(active.did.slice(-3), ["echo 1", "echo in 30", "detect in 500"])
-  t.deepEqual(play(active.session, hear("up")).did.slice(-2), ["no echo", "no echo-detect"])
+  t.deepEqual(run(active.session, receive("up")).did.slice(-2), ["no echo", "no echo-detect"])
 })
 
 test("§6.8.5: echoes that fail to return end the session, once one has returned", (t) => {
   const offer = { requiredMinEchoRxUs: 20_000 }
   const active = up({ echoIntervalUs: 20_000 }, offer)
   t.true(active.echo.active)
-  t.deepEqual(play(active, expire("echo")).did, ["echo 2", "echo in 20"])
-  const returned = play(active, { kind: "echo-received", sequence: active.echo.sequence })
+  t.deepEqual(run(active, expire("echo")).did, ["echo 2", "echo in 20"])
+  const returned = run(active, { kind: "echo-received", sequence: active.echo.sequence })
   t.deepEqual(returned.did, ["echo-detect in 60"])
-  t.deepEqual(play(active, { kind: "echo-received", sequence: 12345 }).did, [], "none of ours")
-  const lost = play(returned.session, expire("echo-detect"))
+  t.deepEqual(run(active, { kind: "echo-received", sequence: 12345 }).did, [], "none of ours")
+  const lost = run(returned.session, expire("echo-detect"))
   t.deepEqual(lost.did.slice(0, 2), ["up -> down", `send down diag 2 tx 1000 rx 60 to ${theirs}`])
-  const again = play(lost.session, hear("down", offer), hear("up", offer))
+  const again = run(lost.session, receive("down", offer), receive("up", offer))
   t.true(again.did.includes("echo-detect in 60"), "it has worked before, so its absence means something from the start")
 })
 
 test("echo mode off and on again: echoes have to return anew before their absence ends the session", (t) => {
   const offer = { requiredMinEchoRxUs: 20_000 }
   const active = up({ echoIntervalUs: 20_000 }, offer)
-  const proven = play(active, { kind: "echo-received", sequence: active.echo.sequence }).session
+  const proven = run(active, { kind: "echo-received", sequence: active.echo.sequence }).session
   const on: Event = { kind: "settings", settings: { ...settings, echoIntervalUs: 20_000 } }
-  const again = play(proven, { kind: "settings", settings }, on)
+  const again = run(proven, { kind: "settings", settings }, on)
   t.true(again.session.echo.active)
   t.deepEqual(
     again.did.filter((line) => line.startsWith("echo-detect")),
@@ -301,7 +301,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
       requiredMinRxUs: fc.constantFrom(0, 1, 50_000, 2 ** 32 - 1),
       requiredMinEchoRxUs: fc.constantFrom(0, 1, 50_000, 2 ** 32 - 1),
     })
-    .map((fields) => hear(fields.state, fields))
+    .map((fields) => receive(fields.state, fields))
   const anyEvent = fc.oneof(
     anyPacket,
     fc.constantFrom<Event>(
@@ -334,7 +334,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
   )
   fc.assert(
     fc.property(fc.array(anyEvent, { maxLength: 40 }), fc.nat(full), (events, random) => {
-      let session = begun()
+      let session = started()
       const running = new Set<string>(["transmit"])
       for (const event of events) {
         // A timer that does not run does not expire.

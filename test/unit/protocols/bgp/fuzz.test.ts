@@ -112,7 +112,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
   let rest: Uint8Array = new Uint8Array(0)
   // What comes after the end of a connection is heard by nobody.
   const connection = { open: false }
-  let mostWaiting = 0
+  let maxBuffered = 0
   const states = new Set<string>()
   const feed = (event: Event): void => {
     const [next, effects] = step(session, event, mutations.below(2 ** 32))
@@ -142,9 +142,9 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
       }
       if (connection.open && frames.fault !== undefined) feed({ kind: "fault", fault: frames.fault })
     }
-    mostWaiting = Math.max(mostWaiting, rest.length)
+    maxBuffered = Math.max(maxBuffered, rest.length)
   }
-  t.true(mostWaiting < 65_535, `${mostWaiting} octets waited`)
+  t.true(maxBuffered < 65_535, `${maxBuffered} octets waited`)
   t.true(states.has("established") && states.has("idle"), [...states].join())
 })
 

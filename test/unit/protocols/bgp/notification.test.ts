@@ -18,9 +18,9 @@ const rows: readonly [code: number, subcode: number, data: string, words: string
   [6, 99, "", "Cease/unknown subcode 99"],
   [42, 7, "", "unknown error code 42, subcode 7"],
 ]
-for (const [code, subcode, data, words] of rows) {
-  test(`${code}/${subcode} ${data}: ${words}`, (t) => {
-    t.is(describeNotification(notification(code, subcode, hex(data))), words)
+for (const [code, subcode, data, text] of rows) {
+  test(`${code}/${subcode} ${data}: ${text}`, (t) => {
+    t.is(describeNotification(notification(code, subcode, hex(data))), text)
   })
 }
 

@@ -40,21 +40,21 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
           ...attributes,
           ...(communities > 0 ? { communities: Array.from({ length: communities }, (_, i) => i) } : {}),
         }
-        const said: string[] = []
+        const advertised: string[] = []
         for (const { bytes } of packUpdates([{ attributes: set, prefixes }], context)) {
           const decoded = decode(bytes, context)
           if (bytes.length > maximumLength || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.faults.length > 0) return false
-          said.push(...decoded.value.nlri.map(({ text }) => text))
+          advertised.push(...decoded.value.nlri.map(({ text }) => text))
         }
-        const unsaid: string[] = []
+        const withdrawn: string[] = []
         for (const { bytes } of packWithdrawals(prefixes)) {
           const decoded = decode(bytes, context)
           if (bytes.length > maximumLength || !decoded.ok || decoded.value.kind !== "update") return false
-          unsaid.push(...decoded.value.withdrawn.map(({ text }) => text))
+          withdrawn.push(...decoded.value.withdrawn.map(({ text }) => text))
         }
         const want = prefixes.map(({ text }) => text).join()
-        return said.join() === want && unsaid.join() === want
+        return advertised.join() === want && withdrawn.join() === want
       },
     ),
     { numRuns: 50 },

@@ -136,7 +136,7 @@ const v6 = (nextHop: string, ...nlri: string[]): Partial<ReceivedUpdate> => ({
   },
 })
 const loop = [{ type: "sequence", asns: [64513, 64512] }] as const
-for (const [why, given, change] of [
+for (const [reason, input, change] of [
   ["filtered", update(["11.0.0.0/8"]), { policy: { accept: [range("10.0.0.0/8+")], maximum: 9 } }],
   ["martian", update(["127.0.0.0/8"]), {}],
   ["martian", update(["224.0.0.0/4"]), {}],
@@ -149,17 +149,17 @@ for (const [why, given, change] of [
   ["next-hop", update([], v6("::ffff:192.0.2.2".slice(7), "2001:db8:7::/48")), {}],
   ["maximum", update(["10.0.0.0/8"]), { policy: { ...everything, maximum: 0 } }],
 ] as const satisfies readonly (readonly [Rejection, ReceivedUpdate, object])[])
-  test(`rejected, ${why}: ${JSON.stringify([...given.nlri, ...(given.attributes.mpReach?.nlri ?? [])].map(({ text }) => text))} by ${given.attributes.nextHop ?? given.attributes.mpReach?.nextHop}`, (t) => {
+  test(`rejected, ${reason}: ${JSON.stringify([...input.nlri, ...(input.attributes.mpReach?.nlri ?? [])].map(({ text }) => text))} by ${input.attributes.nextHop ?? input.attributes.mpReach?.nextHop}`, (t) => {
     const rib = emptyRibIn()
     const { policy = everything, context: around = context } = change as {
       policy?: typeof everything
       context?: ImportContext
     }
-    t.false(importUpdate(rib, given, policy, around).changed)
+    t.false(importUpdate(rib, input, policy, around).changed)
     t.is(rib.routes.size, 0)
     t.deepEqual(
       rejections.filter((one) => rib.rejected[one] > 0),
-      [why],
+      [reason],
     )
   })
 
@@ -174,11 +174,11 @@ test("a route that is no longer accepted is removed", (t) => {
 
 test("an IPv4 route with an IPv6 next hop is accepted only if that was negotiated (RFC 8950)", (t) => {
   const mpReach = { family: "ipv4", nextHop: "fe80::2" as Ip, nlri: [prefix("10.0.0.0/8")] } as const
-  const given = update([], { attributes: { origin: "igp", asPath: [], mpReach } })
+  const input = update([], { attributes: { origin: "igp", asPath: [], mpReach } })
   const rib = emptyRibIn()
-  importUpdate(rib, given, everything, context)
+  importUpdate(rib, input, everything, context)
   t.is(rib.rejected["next-hop"], 1)
-  importUpdate(rib, given, everything, { ...context, extendedNextHop: true })
+  importUpdate(rib, input, everything, { ...context, extendedNextHop: true })
   t.is(rib.routes.get("10.0.0.0/8")?.nextHop, "fe80::2" as Ip)
 })
 

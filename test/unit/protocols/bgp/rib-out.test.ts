@@ -30,8 +30,8 @@ const route = (prefix: string, localPref = 0, communities: readonly string[] = [
 })
 
 /** What is said for these routes when the peer has that; and what the peer has after it. */
-function say(routes: readonly OutGroup[], sent: Map<string, string>, context: RouteContext): string[] {
-  const said: string[] = []
+function send(routes: readonly OutGroup[], sent: Map<string, string>, context: RouteContext): string[] {
+  const summary: string[] = []
   for (const update of buildUpdates(diffRibOut(routes, sent, context), context)) {
     for (const { text } of update.prefixes) {
       if (update.key === undefined) sent.delete(text)
@@ -41,13 +41,13 @@ function say(routes: readonly OutGroup[], sent: Map<string, string>, context: Ro
     if (!decoded.ok || decoded.value.kind !== "update") throw new Error("our own UPDATE does not decode")
     const { attributes } = decoded.value
     const { announced, withdrawn } = routesIn(decoded.value)
-    said.push(
+    summary.push(
       [...withdrawn.map(({ text }) => `-${text}`), ...announced.map(({ text }) => `+${text}`)].join(" ") +
         (attributes.localPref === undefined ? "" : ` pref ${attributes.localPref}`) +
         (attributes.communities === undefined ? "" : ` comm ${attributes.communities.join(",")}`),
     )
   }
-  return said
+  return summary
 }
 
 test("MetalLB's routes encode to its golden bytes", (t) => {
@@ -66,8 +66,8 @@ test("MetalLB's routes encode to its golden bytes", (t) => {
 })
 
 test("RFC 4271 §5.1.5: LOCAL_PREF always goes to internal peers, even if 0, and never to external ones", (t) => {
-  t.deepEqual(say([route("10.0.0.0/24")], new Map(), ibgp), ["+10.0.0.0/24 pref 0"])
-  t.deepEqual(say([route("10.0.0.0/24", 300)], new Map(), ebgp), ["+10.0.0.0/24"])
+  t.deepEqual(send([route("10.0.0.0/24")], new Map(), ibgp), ["+10.0.0.0/24 pref 0"])
+  t.deepEqual(send([route("10.0.0.0/24", 300)], new Map(), ebgp), ["+10.0.0.0/24"])
 })
 
 test("RFC 6793 §4.2.2: a large AS number to an old peer is AS_TRANS with AS4_PATH", (t) => {
@@ -85,22 +85,22 @@ test("each attribute set gets one UPDATE, and unchanged routes get none", (t) =>
     route("10.0.0.3/32", 0, ["65000:1"]),
     route("10.0.0.4/32"),
   ]
-  t.deepEqual(say(routes, sent, ebgp), ["+10.0.0.1/32 +10.0.0.3/32 comm 4259840001", "+10.0.0.2/32 +10.0.0.4/32"])
-  t.deepEqual(say(routes, sent, ebgp), [])
-  t.deepEqual(say(routes.toReversed(), sent, ebgp), [])
+  t.deepEqual(send(routes, sent, ebgp), ["+10.0.0.1/32 +10.0.0.3/32 comm 4259840001", "+10.0.0.2/32 +10.0.0.4/32"])
+  t.deepEqual(send(routes, sent, ebgp), [])
+  t.deepEqual(send(routes.toReversed(), sent, ebgp), [])
 })
 
 test("a changed route is replaced without a withdrawal, and withdrawals follow new routes", (t) => {
   const sent = new Map<string, string>()
-  say([route("10.0.0.1/32", 1), route("10.0.0.2/32", 1)], sent, ibgp)
-  t.deepEqual(say([route("10.0.0.1/32", 2), route("10.0.0.0/24", 2)], sent, ibgp), [
+  send([route("10.0.0.1/32", 1), route("10.0.0.2/32", 1)], sent, ibgp)
+  t.deepEqual(send([route("10.0.0.1/32", 2), route("10.0.0.0/24", 2)], sent, ibgp), [
     "+10.0.0.1/32 +10.0.0.0/24 pref 2",
     "-10.0.0.2/32",
   ])
 })
 
 test("a prefix of several advertisements gets the union of communities and the first preference", (t) => {
-  t.deepEqual(say([route("10.0.0.1/32", 7, ["1:2"]), route("10.0.0.1/32", 9, ["1:1", "1:2"])], new Map(), ibgp), [
+  t.deepEqual(send([route("10.0.0.1/32", 7, ["1:2"]), route("10.0.0.1/32", 9, ["1:1", "1:2"])], new Map(), ibgp), [
     "+10.0.0.1/32 pref 7 comm 65537,65538",
   ])
 })
@@ -159,12 +159,12 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
           const slow = diffRibOut(groups, sent, context)
           const diff = diffRibOut(groups, sent, context, whole)
           if (whole !== undefined) quick++
-          const say = ({ announce, withdraw }: RibDiff): string =>
+          const send = ({ announce, withdraw }: RibDiff): string =>
             JSON.stringify([
               announce.flatMap(({ key, prefixes }) => prefixes.map(({ text }) => `${text} ${key}`)).sort(),
               withdraw.map(({ text }) => text).sort(),
             ])
-          if (say(diff) !== say(slow) || diff.wanted !== slow.wanted) return false
+          if (send(diff) !== send(slow) || diff.wanted !== slow.wanted) return false
           if (JSON.stringify(diff.refused) !== JSON.stringify(slow.refused)) return false
           for (const { key, prefixes } of diff.announce) for (const { text } of prefixes) sent.set(text, key)
           for (const { text } of diff.withdraw) sent.delete(text)
@@ -207,7 +207,7 @@ test("after any sequence of desired sets, the peer has exactly the last one", (t
   fc.assert(
     fc.property(fc.array(someSet, { minLength: 1, maxLength: 5 }), (sets) => {
       const sent = new Map<string, string>()
-      for (const set of sets) say(set, sent, ibgp)
+      for (const set of sets) send(set, sent, ibgp)
       const has = [...sent].map(([prefix, key]) => `${prefix} ${key}`).sort()
       const want = (sets.at(-1) ?? []).map((r) => `${r.prefixes[0]} ${r.localPref} ${r.communities.join(" ")}`).sort()
       return has.join() === want.join()
@@ -218,7 +218,7 @@ test("after any sequence of desired sets, the peer has exactly the last one", (t
 
 test("a route can have as many communities as fit a message, beyond MetalLB's 63", (t) => {
   const communities = Array.from({ length: 900 }, (_, i) => `65000:${i}`)
-  const [said = "", ...more] = say([route("10.0.0.7/32", 0, communities)], new Map(), ebgp)
-  t.true(said.startsWith("+10.0.0.7/32 comm "))
-  t.deepEqual([new Set(said.split(" comm ")[1]?.split(",")).size, more], [900, []])
+  const [sent = "", ...more] = send([route("10.0.0.7/32", 0, communities)], new Map(), ebgp)
+  t.true(sent.startsWith("+10.0.0.7/32 comm "))
+  t.deepEqual([new Set(sent.split(" comm ")[1]?.split(",")).size, more], [900, []])
 })

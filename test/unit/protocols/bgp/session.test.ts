@@ -393,7 +393,7 @@ const openChecks: readonly [
     "peer has our BGP identifier 192.0.2.1",
   ],
 ]
-for (const [name, open, ours, code, because] of openChecks) {
+for (const [name, open, ours, code, reason] of openChecks) {
   test(`OPEN rejected: ${name}`, (t) => {
     const [session, effects] = run(
       [{ kind: "start" }, opened, { kind: "open", open }],
@@ -401,7 +401,7 @@ for (const [name, open, ours, code, because] of openChecks) {
     )
     t.is(session.state, "idle")
     t.is(effects[0], `send NOTIFICATION ${code}`)
-    t.true(effects.at(-1)?.startsWith(`idle: ${because}; sent NOTIFICATION OPEN Message Error/`), effects.at(-1))
+    t.true(effects.at(-1)?.startsWith(`idle: ${reason}; sent NOTIFICATION OPEN Message Error/`), effects.at(-1))
   })
 }
 

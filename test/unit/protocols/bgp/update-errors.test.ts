@@ -52,7 +52,7 @@ for (const [name, attributes, treatment, code] of lenient) {
     if (!decoded.ok || decoded.value.kind !== "update") return
     const { withdrawn, nlri, faults } = decoded.value
     t.deepEqual(
-      faults.map((fault) => [fault.code, fault.treatment]),
+      faults.map((error) => [error.code, error.treatment]),
       [[code, treatment]],
     )
     const where = treatment === "withdraw" ? withdrawn : nlri
@@ -113,9 +113,9 @@ test("RFC 7606 §3 (d): an IPv6 route without ORIGIN or AS_PATH is withdrawn; it
       [...codes],
     )
     const { announced, withdrawn } = routesIn(decoded.value)
-    const said = codes.length === 0 ? announced : withdrawn
+    const prefixes = codes.length === 0 ? announced : withdrawn
     t.deepEqual(
-      said.map(({ text }) => text),
+      prefixes.map(({ text }) => text),
       ["2001:db8:0:1::/64"],
     )
     t.is(announced.length + withdrawn.length, 1)

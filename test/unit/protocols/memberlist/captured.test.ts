@@ -81,9 +81,9 @@ test("only the side that opened a stream must send a label", (t) => {
       const wire = encodeStream(message, omitUndefined({ direction, label, compress: true, sealing }))
       const keys = sealing ? [key] : []
       t.deepEqual(readStream(wire, keys, label, direction, 1), { ok: true, value: message })
-      const stranger = readStream(wire, keys, Buffer.from("green"), direction, 4096)
-      if (direction === "request") t.deepEqual(stranger, { ok: false, error: { kind: "wrong-label" } })
-      else t.is(stranger?.ok, !sealing)
+      const rejected = readStream(wire, keys, Buffer.from("green"), direction, 4096)
+      if (direction === "request") t.deepEqual(rejected, { ok: false, error: { kind: "wrong-label" } })
+      else t.is(rejected?.ok, !sealing)
     }
   }
 })

@@ -182,8 +182,8 @@ for (const { id, hex: wire, inner, crc32 } of golden.crc) {
     t.is(hex(checked), wire ?? `0c${crc32}${inner}`)
     t.deepEqual(decodeChecked(checked), { ok: true, value: bytes(inner) })
     checked[checked.length - 1] = (checked.at(-1) ?? 0) ^ 1
-    const spoiled = decodeChecked(checked)
-    t.is(spoiled.ok ? "" : spoiled.error.kind, "bad-checksum")
+    const corrupted = decodeChecked(checked)
+    t.is(corrupted.ok ? "" : corrupted.error.kind, "bad-checksum")
   })
 }
 
@@ -195,8 +195,8 @@ for (const { id, hex: wire, inner, label, error } of golden.label) {
     t.deepEqual(header, { ok: true, value: 2 + text.length })
     t.is(hex(encodeLabel(text)), wire.slice(0, 2 * (2 + text.length)))
     if (inner !== undefined) t.is(wire, hex(encodeLabel(text)) + inner)
-    const stranger = decodePacket(bytes(wire), plainSecurity)
-    t.deepEqual(stranger, { ok: false, error: { kind: "wrong-label" } })
+    const rejected = decodePacket(bytes(wire), plainSecurity)
+    t.deepEqual(rejected, { ok: false, error: { kind: "wrong-label" } })
   })
 }
 
@@ -243,16 +243,18 @@ for (const { id, body: wire, accepted, fields } of vectors.decoderLeniency) {
 test("arbitrary bytes give a packet or an error", (t) => {
   const key = metallbKey(Buffer.from("secret"))
   const known = golden.messages.map((row) => bytes(row.hex))
-  const spoiled = fc.tuple(fc.constantFrom(...known), fc.nat(), fc.nat(255), fc.nat()).map(([wire, at, value, cut]) => {
-    const copy = wire.slice(0, 1 + (cut % wire.length))
-    copy[at % copy.length] = value
-    return copy
-  })
+  const corrupted = fc
+    .tuple(fc.constantFrom(...known), fc.nat(), fc.nat(255), fc.nat())
+    .map(([wire, at, value, cut]) => {
+      const copy = wire.slice(0, 1 + (cut % wire.length))
+      copy[at % copy.length] = value
+      return copy
+    })
   const headed = fc
     .tuple(fc.constantFrom(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 244), fc.uint8Array({ maxLength: 600 }))
     .map(([type, rest]) => Uint8Array.of(type, ...rest))
   fc.assert(
-    fc.property(fc.oneof(fc.uint8Array({ maxLength: 600 }), headed, spoiled), (wire) => {
+    fc.property(fc.oneof(fc.uint8Array({ maxLength: 600 }), headed, corrupted), (wire) => {
       for (const input of [wire, encodeCompressed(wire), encodeChecked(encodeCompound([wire, wire]))]) {
         for (const security of [plainSecurity, { label: new Uint8Array(), keys: [key], acceptPlain: true }]) {
           const result = decodePacket(input, security)

@@ -12,25 +12,25 @@ const b = mac("02:00:00:00:00:0b")
 const vip = ip("fd00:9::abcd")
 const linkLocal = ip("fe80::ff:fe00:a")
 
-function said(frame: Uint8Array): string {
+function summarize(frame: Uint8Array): string {
   const claim = decodeAdvertisementClaim(frame)
   if (!claim.ok) return claim.error.kind
   return `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "asked"}`
 }
 
 test("a kernel's advertisement and an own announcement are decoded", (t) => {
-  t.is(said(bytes(captured.advertisement)), "fd00:9::2 02:00:00:00:00:0b asked")
-  t.is(said(unsolicitedFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
+  t.is(summarize(bytes(captured.advertisement)), "fd00:9::2 02:00:00:00:00:0b asked")
+  t.is(summarize(unsolicitedFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
 })
 
 test("other message types and damaged advertisements are rejected with a reason", (t) => {
-  t.is(said(bytes(captured.solicitation)), "type")
+  t.is(summarize(bytes(captured.solicitation)), "type")
   const whole = bytes(captured.advertisement)
-  for (let length = 0; length < whole.length; length++) t.regex(said(whole.subarray(0, length)), /^[a-z-]+$/)
+  for (let length = 0; length < whole.length; length++) t.regex(summarize(whole.subarray(0, length)), /^[a-z-]+$/)
   for (let at = 54; at < whole.length; at++) {
     const damaged = whole.slice()
     damaged[at] = (damaged[at] ?? 0) ^ 0x01
-    t.regex(said(damaged), /^(checksum|type|code|option-length)$/, `byte ${at}`)
+    t.regex(summarize(damaged), /^(checksum|type|code|option-length)$/, `byte ${at}`)
   }
 })
 
@@ -39,7 +39,7 @@ test("without the link-layer option, the frame's source MAC is used", (t) => {
   const frame = bytes(captured.advertisement)
   frame[78] = 0x0e
   frame[56] = 0x10
-  t.is(said(frame), "fd00:9::2 02:00:00:00:00:0b asked")
+  t.is(summarize(frame), "fd00:9::2 02:00:00:00:00:0b asked")
 })
 
 test("multicast and unicast solicitations are valid and are answered", (t) => {
@@ -49,6 +49,6 @@ test("multicast and unicast solicitations are valid and are answered", (t) => {
     t.like(decoded.ok ? decoded.value : decoded.error, { source: linkLocal, target: vip })
     const answer = respond(frame, b, new Map([[vip, "here"]]))
     t.is(answer.decision, "reply")
-    if (answer.decision === "reply") t.is(said(answer.frame), "fd00:9::abcd 02:00:00:00:00:0b asked")
+    if (answer.decision === "reply") t.is(summarize(answer.frame), "fd00:9::abcd 02:00:00:00:00:0b asked")
   }
 })

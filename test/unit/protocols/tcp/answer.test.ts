@@ -88,15 +88,15 @@ function icmp(by: Ip, type: number, code: number, about: TcpSegment): Uint8Array
 }
 
 test("responses are matched to their probe, and others are ignored", (t) => {
-  const asked = syn()
+  const request = syn()
   const back = {
-    ...asked,
-    source: asked.destination,
-    destination: asked.source,
+    ...request,
+    source: request.destination,
+    destination: request.source,
     sourcePort: 80,
     destinationPort: 61_440,
   }
-  const outcome = (frame: Uint8Array, of = asked) => {
+  const outcome = (frame: Uint8Array, of = request) => {
     const answer = decodeProbeResponse(frame)
     return answer.ok ? outcomeOf(of, answer.value) : answer.error
   }
@@ -107,8 +107,8 @@ test("responses are matched to their probe, and others are ignored", (t) => {
   t.deepEqual(outcome(segmentFrame(us, them, { ...answer, syn: false, rst: true })), { outcome: "refused", mac })
   t.is(outcome(segmentFrame(us, them, { ...answer, acknowledgement: 5 })), undefined)
   t.is(outcome(segmentFrame(us, them, { ...answer, destinationPort: 61_441 })), undefined)
-  t.deepEqual(outcome(segmentFrame(us, them, asked)), { outcome: "came-back", mac })
-  t.deepEqual(outcome(icmp("192.0.2.1" as Ip, 3, 0, asked)), {
+  t.deepEqual(outcome(segmentFrame(us, them, request)), { outcome: "came-back", mac })
+  t.deepEqual(outcome(icmp("192.0.2.1" as Ip, 3, 0, request)), {
     outcome: "unreachable",
     unreachable: { by: "192.0.2.1", why: "no route to the network" },
   })

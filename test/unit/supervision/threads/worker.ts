@@ -16,7 +16,7 @@ export type WorkerMessage =
   | { readonly kind: "block"; readonly ms: number }
   | { readonly kind: "relay"; readonly to: ActorRef<string>; readonly text: string }
   | { readonly kind: "ask"; readonly to: ActorRef<WorkerMessage>; readonly replyTo: ActorRef<string> }
-  | { readonly kind: "watch"; readonly target: ActorRef<never>; readonly tell: ActorRef<string> }
+  | { readonly kind: "watch"; readonly target: ActorRef<never>; readonly notify: ActorRef<string> }
 
 const child: Actor<undefined, number, WorkerMessage> = {
   kind: "worker-child",
@@ -78,13 +78,13 @@ const root: Actor<WorkerConfig, { sum: number; slow: boolean }, WorkerMessage> =
         return state
       case "ask": {
         const { to, replyTo } = message
-        const asked = await context.ask<WorkerMessage, number>(to, (replyTo) => ({ kind: "get", replyTo }), 5_000)
-        context.send(replyTo, asked.ok ? `got ${asked.value}` : `failed: ${asked.error.kind}`)
+        const response = await context.ask<WorkerMessage, number>(to, (replyTo) => ({ kind: "get", replyTo }), 5_000)
+        context.send(replyTo, response.ok ? `got ${response.value}` : `failed: ${response.error.kind}`)
         return state
       }
       case "watch": {
-        const { target, tell } = message
-        context.watch(target, (exit) => ({ kind: "relay", to: tell, text: `${exit.path} ${exit.reason}` }))
+        const { target, notify: send } = message
+        context.watch(target, (exit) => ({ kind: "relay", to: send, text: `${exit.path} ${exit.reason}` }))
         return state
       }
     }

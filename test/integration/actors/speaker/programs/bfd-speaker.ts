@@ -58,12 +58,12 @@ function configure({ peer, profile }: PeerCommand): void {
   })
 }
 
-let begun = false
-function begin(told: PeerCommand): void {
-  if (begun) return configure(told)
-  begun = true
+let isStarted = false
+function apply(command: PeerCommand): void {
+  if (isStarted) return configure(command)
+  isStarted = true
   cluster.putNode(node("here"))
-  configure(told)
+  configure(command)
   const key = "default/web"
   cluster.putService(service({ key, name: "web", ingress: [{ ip: ip("203.0.113.10") }] }))
   cluster.putEndpoints({ ...endpoints("here"), key })
@@ -78,14 +78,14 @@ function begin(told: PeerCommand): void {
     config: { nodeName: "here", api: cluster, threads },
   })
   let last = ""
-  const look = async (): Promise<void> => {
-    const asked = await system.ask<SpeakerMessage, SpeakerStatus>(
+  const poll = async (): Promise<void> => {
+    const response = await system.ask<SpeakerMessage, SpeakerStatus>(
       speaker,
       (replyTo) => ({ kind: "status", replyTo }),
       1_000,
     )
-    if (!asked.ok) return
-    const [session, path] = [asked.value.sessions[0], asked.value.bfd[0]]
+    if (!response.ok) return
+    const [session, path] = [response.value.sessions[0], response.value.bfd[0]]
     const seen: SessionStates = {
       bgp: session?.state,
       sinceMs: session?.sinceMs,
@@ -101,9 +101,9 @@ function begin(told: PeerCommand): void {
     if (text !== last) process.stdout.write(`${text}\n`)
     last = text
   }
-  setInterval(() => void look(), 20)
+  setInterval(() => void poll(), 20)
 }
 
 createInterface({ input: process.stdin })
-  .on("line", (line) => begin(JSON.parse(line) as PeerCommand))
+  .on("line", (line) => apply(JSON.parse(line) as PeerCommand))
   .on("close", () => process.exit(0))
