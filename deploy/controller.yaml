@@ -1,4 +1,4 @@
-# The controller assigns addresses to Services. Two run: one works, the other takes over within 20 seconds.
+# The controller assigns addresses to Services. Of its two replicas, one is the leader. The standby takes over within 20 seconds.
 # Names, labels and the selector are MetalLB's, so that `kubectl apply` replaces an installed MetalLB in place.
 apiVersion: apps/v1
 kind: Deployment
@@ -78,7 +78,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 150
-          # Patient: a controller that answers slowly is better than one that starts anew. On a node without free CPU time an answer
+          # The limit is generous, because a slow controller is better than a restart. On a node without free CPU time an answer
           # has taken 9 seconds. Three minutes without any answer mean that the controller hangs.
           livenessProbe:
             httpGet:
@@ -103,7 +103,7 @@ spec:
             - name: history
               mountPath: /var/lib/troupe
       volumes:
-        # What happened, for `troupe history`: at most some 8 MB, which outlive a restart of the container.
+        # The files of `troupe history`, at most about 8 MB. They survive a restart of the container.
         - name: history
           emptyDir: {}
 ---

@@ -1,4 +1,4 @@
-# Who the controller and the speaker are to the API server, and what they may do. The accounts and roles have MetalLB's
+# The ServiceAccounts and roles of the controller and the speaker. The accounts and roles have MetalLB's
 # names, so this file replaces MetalLB's roles. The two roles named metallb-system:return-to-metallb… are for MetalLB's own
 # programs: with them its speakers and its controller still start. Delete these two roles and their bindings when no Pod of
 # MetalLB is left and you do not want to go back.
@@ -52,7 +52,7 @@ rules:
     resources: [customresourcedefinitions]
     resourceNames: [bgppeers.metallb.io]
     verbs: [get, update]
-  # Who asks for /metrics is asked about.
+  # To authenticate and authorize requests for /metrics.
   - apiGroups: [authentication.k8s.io]
     resources: [tokenreviews]
     verbs: [create]
@@ -127,7 +127,7 @@ rules:
     resources: [configmaps]
     resourceNames: [troupe-address-retention, troupe-address-probes]
     verbs: [list, watch, create, patch]
-  # The memberlist Secret and the webhook certificates are made here.
+  # The memberlist Secret and the webhook certificates are created here.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch, create, update]
@@ -135,7 +135,7 @@ rules:
     resources: [deployments]
     resourceNames: [controller]
     verbs: [get]
-  # Leader election; without this role one controller works alone.
+  # Leader election; without this role, run only one controller.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, create, update]
@@ -154,14 +154,14 @@ rules:
   - apiGroups: [metallb.io]
     resources: [servicel2statuses/status, servicebgpstatuses/status]
     verbs: [patch]
-  # How BGP sessions stand; without the kind or these rules nothing is written.
+  # BGP session states. They are not written without the CRD or these rules.
   - apiGroups: [troupe.dev]
     resources: [bgpsessionstates]
     verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [troupe.dev]
     resources: [bgpsessionstates/status]
     verbs: [patch]
-  # What the speaker finds out about Services and other nodes. The controller says it in their status.
+  # The speaker's reports on Services and other nodes, which the controller evaluates.
   - apiGroups: [troupe.dev]
     resources: [servicereports, silentnodereports]
     verbs: [create, patch]
@@ -264,7 +264,7 @@ subjects:
     name: speaker
     namespace: metallb-system
 ---
-# MetalLB's programs watch these two kinds in all namespaces, and end when they may not.
+# MetalLB's programs watch these two kinds in all namespaces, and exit without this right.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

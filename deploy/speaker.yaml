@@ -105,7 +105,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 150
-          # Patient: a speaker that answers slowly is better than one that starts anew. On a node without free CPU time an answer
+          # The limit is generous, because a slow speaker is better than a restart. On a node without free CPU time an answer
           # has taken 9 seconds. Three minutes without any answer mean that the speaker hangs.
           livenessProbe:
             httpGet:
@@ -115,7 +115,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 60
             failureThreshold: 3
-          # A rolling update waits for this answer on each node.
+          # A rolling update waits for this probe on each node.
           readinessProbe:
             httpGet:
               host: 127.0.0.1
@@ -144,8 +144,8 @@ spec:
             - name: history
               mountPath: /var/lib/troupe
       volumes:
-        # The controller makes this Secret: the key that encrypts gossip among the speakers. Speakers that start before it
-        # is there read it by the API.
+        # The controller creates this Secret with the key that encrypts gossip. Speakers that start before it
+        # exists read it through the API.
         - name: memberlist
           secret:
             secretName: memberlist
@@ -157,6 +157,6 @@ spec:
           configMap:
             name: metallb-memberlist-config
             optional: true
-        # What happened, for `troupe history`: at most some 8 MB, which outlive a restart of the container.
+        # The files of `troupe history`, at most about 8 MB. They survive a restart of the container.
         - name: history
           emptyDir: {}

@@ -1,6 +1,6 @@
-# What the API server needs to ask the controller before it stores a metallb.io object, and the Secret that the controller
+# The webhooks with which the controller validates metallb.io objects, and the certificate Secret that the controller
 # fills. Apply it only where the controller runs with --webhook-mode=enabled or onlywebhook: failurePolicy Fail refuses
-# every write while nobody answers.
+# every write while no controller responds.
 apiVersion: v1
 kind: Secret
 metadata:

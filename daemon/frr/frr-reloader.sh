@@ -1,5 +1,5 @@
 #!/bin/sh
-# Brings FRR to each new frr.conf that a speaker writes. It runs in a container of FRR's image, because it needs FRR's own
+# Loads each new frr.conf from the speaker into FRR. It runs in a container of FRR's image, because it needs FRR's own
 # frr-reload.py, with python3 and vtysh. Arguments, which have no spaces, are handed on to frr-reload.py.
 #
 # Speaker and reloader share a directory. The speaker writes frr.conf, then sends SIGHUP to the process in reloader.pid. The
@@ -8,7 +8,7 @@
 cd "${SHARED_VOLUME:-/etc/frr_reloader}" || exit 1
 umask 077
 
-# FRR names single lines that it refuses. Otherwise the last line says why.
+# FRR names single lines that it refuses. Otherwise the last line has the reason.
 refused_lines() {
   grep -o 'line [0-9]*: .*' output | sed "s/\(\\\\n\)*'*\$//" | grep . || tail -n 1 output
 }
@@ -23,8 +23,8 @@ shown_multihop_ttl() {
 }
 
 # The speaker numbers the lines of a prefix list 1, 2, 3 …, as MetalLB does. A new prefix would then change the numbers of all
-# lines after it. FRR deletes these lines and adds them again, which takes seconds. Meanwhile the router loses routes that nobody
-# has changed. So this function gives each line a number that depends only on its prefix. The order of the lines has no meaning:
+# lines after it. FRR deletes these lines and adds them again, which takes seconds. Meanwhile the router loses routes that did
+# not change. So this function gives each line a number that depends only on its prefix. The order of the lines has no meaning:
 # all of them permit.
 # bgpd waits 5 seconds before it applies a changed list. "delay-timer 1" makes this 1 second.
 normalize_lines() {
@@ -51,8 +51,8 @@ frr_reload() {
   normalize_lines 2>output && python3 /usr/lib/frr/frr-reload.py --reload --overwrite --stdout $options numbered.conf >output 2>&1
 }
 
-# frr-reload.py sends new lines twice, and FRR 8 calls the second "neighbor … graceful-restart" an error. So it is asked again:
-# the answer is success when nothing is left to do.
+# frr-reload.py sends new lines twice, and FRR 8 calls the second "neighbor … graceful-restart" an error. So it is run again,
+# and succeeds if no change is left.
 reload_once() {
   began=$(date +%s)
   echo "Caught SIGHUP and acquired lock! Reloading FRR.."
@@ -68,7 +68,7 @@ reload_once() {
   echo "$said $(($(date +%s) - began)) seconds"
 }
 
-# A signal that comes during a reload asks for one more.
+# A signal during a reload causes one more reload.
 reload() {
   due=yes
   while [ "$due" ] && [ ! "$busy" ]; do
@@ -95,7 +95,7 @@ trap leave TERM INT
 echo "PID is: $$, writing to $PWD/reloader.pid"
 printf %s $$ >reloader.pid
 : >lock
-# A shell hears signals only between two programs, or while it waits for one in the background.
+# A shell handles signals only between two commands, or during `wait`.
 while :; do
   sleep 10 &
   waiting=$!

@@ -1,5 +1,5 @@
 # Every value of the chart, with its default. Keys that MetalLB's chart has too mean the same here, so a values file that was
-# written for MetalLB works. The last lines of `helm install` name the keys of such a file that have nothing to do here.
+# written for MetalLB works. The last lines of `helm install` name the keys of such a file that have no effect here.
 
 # Address ranges or CIDRs for Services, announced by layer 2. Creates an IPAddressPool and an L2Advertisement named from-values.
 addresses: []
@@ -26,7 +26,7 @@ fullnameOverride: ""
 loadBalancerClass: ""
 
 rbac:
-  # Creates the roles of controller and speaker. Without them somebody else must grant the same rights.
+  # Creates the roles of controller and speaker. If false, you must grant the same rights yourself.
   create: true
 
 crds:
@@ -43,7 +43,7 @@ tls:
   curvePreferences: ""
   # VersionTLS12 or VersionTLS13. Empty: VersionTLS13.
   minVersion: ""
-  # Name of a Secret of type kubernetes.io/tls for the controller's metrics port. Empty: a certificate that signs itself.
+  # Name of a Secret of type kubernetes.io/tls for the controller's metrics port. Empty: a self-signed certificate.
   controllerMetricsTLSSecret: ""
   # The same for the speakers' metrics port.
   speakerMetricsTLSSecret: ""
@@ -51,7 +51,7 @@ tls:
 controller:
   # Runs the controller, which assigns addresses.
   enabled: true
-  # Number of controllers. One works, the others wait to take over.
+  # Number of controllers. One is the leader, and the others are standbys.
   replicas: 2
   # all, debug, info, warn, error or none.
   logLevel: info
@@ -59,9 +59,9 @@ controller:
   command: /controller
   # Further arguments, for flags that have no key here. `controller --help` lists all flags.
   extraArgs: []
-  # enabled; disabled: nobody checks new objects before they are stored; onlywebhook: checks objects, assigns no addresses.
+  # enabled; disabled: no webhook validates new objects; onlywebhook: validates objects but assigns no addresses.
   webhookMode: enabled
-  # When the speakers find a node dead: report says so in an Event; fence also takes its Pods out of all Services at once.
+  # The action for a dead node: report records an Event; fence also removes its Pods from all Services at once.
   deadNodes: report
   # How long a released address is kept for a Service of the same namespace and name, such as 12h. 0 turns this off. Empty: 7d.
   addressRetention: ""
@@ -77,10 +77,10 @@ controller:
   serviceAccount:
     # Creates the service account.
     create: true
-    # Its name. Empty: made from the release's name; with create=false the namespace's default account.
+    # Its name. Empty: derived from the release's name; with create=false the namespace's default account.
     name: ""
     annotations: {}
-  # Of the Pod.
+  # The security context of the Pod.
   securityContext:
     runAsNonRoot: true
     runAsUser: 65534
@@ -92,14 +92,14 @@ controller:
   resources: {}
   nodeSelector: {}
   tolerations: []
-  # Decides whom Kubernetes evicts last. Empty: no class.
+  # The priority class, which protects the controller from eviction. Empty: no class.
   priorityClassName: system-cluster-critical
   runtimeClassName: ""
   affinity: {}
   podAnnotations: {}
   # Further labels of the Deployment and of its Pods.
   labels: {}
-  # Answered as soon as the process runs. The other two probes begin after the first answer.
+  # Succeeds as soon as the process runs. The other two probes start after that.
   startupProbe:
     enabled: true
     periodSeconds: 2
@@ -142,7 +142,7 @@ speaker:
   extraEnv: []
   # Runs on control plane nodes too.
   tolerateMaster: true
-  # Gossip: the speakers tell each other who is there. Without it a speaker must run on each node.
+  # Gossip, by which the speakers track which of them are alive. Without it, a speaker must run on each node.
   memberlist:
     enabled: true
     # Port for gossip, TCP and UDP, on each node.
@@ -151,7 +151,7 @@ speaker:
     mlBindAddrOverride: ""
     # Folder in the container that holds the key for gossip.
     mlSecretKeyPath: /etc/ml_secret_key
-  # Name of the Secret with the key for gossip, which the controller makes. Empty: made from the release's name.
+  # Name of the Secret with the key for gossip, which the controller creates. Empty: derived from the release's name.
   secretName: ""
   # Slower gossip, for nodes that are far from each other.
   wanConfig: false
@@ -161,9 +161,9 @@ speaker:
   # Announces also from nodes with the label node.kubernetes.io/exclude-from-external-load-balancers.
   ignoreExcludeLB: false
   layer2:
-    # Another node takes over in a fraction of a second when the announcing one falls silent. Needs gossip.
+    # Another node takes over in a fraction of a second when the announcing node fails. Needs gossip.
     liveness: true
-    # What to do when a stranger in the network uses an address of a Service: defend it, or cease to announce it.
+    # What to do when another host uses an address of a Service: defend it, or cease to announce it.
     conflicts: defend
     # Announces each address again after this many seconds. 0: only when the address is new on an interface.
     repeatSeconds: 0
@@ -173,7 +173,7 @@ speaker:
   witness:
     # redis://HOST[:PORT][/DB], or rediss:// for TLS. Empty: no witness.
     url: ""
-    # Start of all its keys. Clusters that share a Redis need different ones.
+    # Prefix of all Redis keys. Clusters that share a Redis need different ones.
     prefix: "troupe:"
     # When two nodes announce the same address: report, settle or fence. docs/layer2.md explains them.
     split: settle
@@ -194,7 +194,7 @@ speaker:
       tag: 10.5.3
       # Always, IfNotPresent or Never. Empty: Kubernetes' default.
       pullPolicy: ""
-    # HTTPS port of /metrics with the numbers of FRR, as MetalLB has it. The speaker has them at its own port, too. 0: no such port.
+    # HTTPS port of /metrics with FRR's metrics, as in MetalLB. The speaker also exports them on its own port. 0: no such port.
     metricsPort: 9121
     # Requests and limits of CPU and memory of the container frr. The next three keys have those of its helpers.
     resources: {}
@@ -205,11 +205,11 @@ speaker:
   initContainers:
     cpFrrFiles:
       resources: {}
-  # With frr.enabled: changes within so many milliseconds are one reload of FRR. Empty: 100.
+  # With frr.enabled: changes within this many milliseconds cause one reload of FRR. Empty: 100.
   bgpDebounceTimeout: ""
-  # Lets BGPPeers write routes of their router into the node's routing table. Adds the capability NET_ADMIN.
+  # Lets BGPPeers import routes into the node's routing table. Adds the capability NET_ADMIN.
   routeImport: false
-  # Lets the threads that answer the network run before other work of the node. Adds the capability SYS_NICE.
+  # Gives real-time priority to the threads that handle packets. Adds the capability SYS_NICE.
   realtimePriority: false
   # Directory that exists on each node, writable for user 65534, where the history of `troupe history` outlives the Pod. Empty: it ends with the Pod.
   historyDirectory: ""
@@ -229,10 +229,10 @@ speaker:
   serviceAccount:
     # Creates the service account.
     create: true
-    # Its name. Empty: made from the release's name; with create=false the namespace's default account.
+    # Its name. Empty: derived from the release's name; with create=false the namespace's default account.
     name: ""
     annotations: {}
-  # Of the Pod.
+  # The security context of the Pod.
   securityContext:
     runAsNonRoot: true
     runAsUser: 65534
@@ -252,7 +252,7 @@ speaker:
   podAnnotations: {}
   # Further labels of the DaemonSet and of its Pods.
   labels: {}
-  # Answered as soon as the process runs. The other two probes begin after the first answer.
+  # Succeeds as soon as the process runs. The other two probes start after that.
   startupProbe:
     enabled: true
     periodSeconds: 2
@@ -325,7 +325,7 @@ prometheus:
     annotations: {}
     # Label that names the cluster, where several clusters share a Prometheus.
     clusterLabel: ""
-    # MetalLBStaleConfig: the configuration is invalid, and the one before it is in force.
+    # MetalLBStaleConfig: the configuration is invalid, and the last valid one is active.
     staleConfig:
       enabled: true
       labels:
@@ -362,7 +362,7 @@ prometheus:
       enabled: true
       labels:
         severity: critical
-    # Further rules, as Prometheus has them.
+    # Additional alerting rules, in Prometheus' format.
     extraAlerts: []
 
 # The Grafana dashboard, in a ConfigMap that Grafana's sidecar finds by its label.
@@ -372,7 +372,7 @@ dashboards:
     grafana_dashboard: "1"
   annotations: {}
 
-# A frr-k8s of your own speaks BGP instead of the speakers. Needed only where others share its sessions.
+# A frr-k8s of your own speaks BGP instead of the speakers. Needed only if other programs share its BGP sessions.
 frrk8s:
   # Hands BGPPeers and routes to it, as FRRConfigurations.
   external: false
@@ -386,5 +386,5 @@ networkpolicies:
   enabled: false
   # Forbids all other traffic of Pods in this namespace.
   defaultDeny: false
-  # Port of the API server, as its Pods have it.
+  # The port on which the API server's Pods listen.
   apiPort: 6443

@@ -103,7 +103,7 @@ inside() {
   "$PROGRAMS/kubelet" --config="$here/kubelet.yaml" --kubeconfig=/run/node/kubeconfig \
     --hostname-override="$NAME" --node-ip="$ADDRESSES" >>"$log-kubelet.log" 2>&1 &
   "$PROGRAMS/kube-proxy" --config="$here/kube-proxy.yaml" --hostname-override="$NAME" >>"$log-kube-proxy.log" 2>&1 &
-  # Ends what is left to the first process: containerd starts its shims so.
+  # As PID 1, pause reaps orphaned processes, such as containerd's shims.
   exec "$PROGRAMS/pause"
 }
 

@@ -12,7 +12,7 @@ groups:
           summary: No node announces {{ $labels.ip }}
           description: >-
             Service {{ $labels.service }} has the address {{ $labels.ip }}, and no node announces the address: clients cannot
-            reach the Service. `troupe explain service {{ $labels.service }}` says for each node why.
+            reach the Service. `troupe explain service {{ $labels.service }}` shows the reason for each node.
       - alert: TroupeAddressAnnouncedTwice
         expr: count by (ip) (metallb_speaker_announced{protocol="layer2"}) > 1
         for: 1m
@@ -28,7 +28,7 @@ groups:
         annotations:
           summary: Another host claims a service address on the network of {{ $labels.instance }}
           description: >-
-            A host that is no node of this cluster answers ARP or NDP for a service address. `kubectl get events -A
+            A host that is not a node of this cluster answers ARP or NDP for a service address. `kubectl get events -A
             --field-selector reason=addressConflict` names the address and the MAC address of that host.
       - alert: TroupeSplitBrain
         expr: increase(troupe_layer2_split_brains_total[5m]) > 0 or troupe_witness_conflicts > 0
@@ -55,7 +55,7 @@ groups:
           summary: "{{ $value }} Services wait for an address"
           description: >-
             The controller cannot give these Services an address, for example because the pool is full.
-            `troupe explain service NAMESPACE/NAME` says what each pool lacks.
+            `troupe explain service NAMESPACE/NAME` shows the reason for each pool.
       - alert: TroupePrefixesNotSent
         expr: metallb_bgp_pending_prefixes_total > metallb_bgp_announced_prefixes_total and metallb_bgp_session_up == 1
         for: 5m
@@ -64,14 +64,14 @@ groups:
           summary: "{{ $labels.instance }} did not send all routes to {{ $labels.peer }}"
           description: >-
             The BGP session is up, and the router lacks some routes. Usually the router did not agree to the address family.
-            `troupe status bgp NAME --routes`, with the name of the BGPPeer, says why a route was not sent.
+            `troupe status bgp NAME --routes`, with the name of the BGPPeer, shows why a route was not sent.
       - alert: TroupeBGPSessionFlaps
         expr: increase(troupe_bgp_session_downs_total[15m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: The BGP session from {{ $labels.instance }} to {{ $labels.peer }} goes up and down
+          summary: The BGP session from {{ $labels.instance }} to {{ $labels.peer }} is flapping
           description: >-
-            The session was lost more than three times in 15 minutes. `troupe status bgp` shows the last error in words.
+            The session was lost more than three times in 15 minutes. `troupe status bgp` shows the last error.
       - alert: TroupeBFDSessionDown
         expr: metallb_bfd_session_up == 0
         for: 1m
@@ -80,20 +80,20 @@ groups:
           summary: The BFD session from {{ $labels.instance }} to {{ $labels.peer }} is down
           description: >-
             Packets between the node and the router are lost, or the router has no BFD session with this node.
-            `troupe status bgp` shows what BFD says.
+            `troupe status bgp` shows BFD's diagnostic.
       - alert: TroupeNodeStarved
         expr: increase(troupe_layer2_pauses_total[10m]) > 3
         labels: {severity: warning}
         annotations:
           summary: The speaker at {{ $labels.instance }} gets too little CPU
           description: >-
-            The speaker stood still several times in the last 10 minutes, because the node is overloaded or the Pod has a CPU
+            The speaker was stalled several times in the last 10 minutes, because the node is overloaded or the Pod has a CPU
             limit. If a pause lasts longer than 0.4 s, another node takes over. `kubectl top node` shows the load.
       - alert: TroupeActorsRestart
         expr: increase(troupe_actor_restarts_total[10m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: Parts of {{ $labels.instance }} crash again and again
+          summary: Parts of {{ $labels.instance }} crash repeatedly
           description: >-
             An actor (a part of the process with a task of its own) crashed and was restarted more than three times in 10
             minutes. The error is in the log of the Pod. `troupe collect` puts all that a bug report needs into one archive.
@@ -104,8 +104,8 @@ groups:
         annotations:
           summary: Routes that {{ $labels.instance }} learned from a router cannot be used
           description: >-
-            The next hop of these routes is out of reach, or the kernel refused the routes. Answers to clients may leave by
-            another way. The log of the speaker has the error: look for `imported routes`.
+            The next hop of these routes is unreachable, or the kernel rejected the routes. Replies to clients may take
+            another path. The log of the speaker has the error: look for `imported routes`.
       - alert: TroupeWitnessDown
         expr: troupe_witness_up == 0
         for: 10m
@@ -113,9 +113,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not reach the witness"
           description: >-
-            The Redis server named by `--witness` does not answer. Addresses are announced as before, but two halves of a cut
-            network are no longer noticed. The log of the speaker has the error.
-  # Names, labels and meaning are those of MetalLB's alerts, so that silences and routes for them go on working.
+            The Redis server named by `--witness` does not answer. Addresses are announced as before, but a split brain across a
+            network partition is not detected. The log of the speaker has the error.
+  # Names, labels and meaning are those of MetalLB's alerts, so that silences and routes for them keep working.
   - name: metallb
     rules:
       - alert: MetalLBStaleConfig
@@ -174,4 +174,4 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.pod }} has no BGP session with {{ $labels.peer }}"
-          description: "The router {{ $labels.peer }} sends no traffic to the node of {{ $labels.pod }}. `troupe status bgp` says why."
+          description: "The router {{ $labels.peer }} sends no traffic to the node of {{ $labels.pod }}. `troupe status bgp` shows the reason."

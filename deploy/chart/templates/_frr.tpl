@@ -1,4 +1,4 @@
-{{/* FRR beside the speaker: what the speaker's Pod has besides, with speaker.frr.enabled. Names are those of MetalLB's Pod. */}}
+{{/* The FRR containers and volumes of the speaker's Pod, for speaker.frr.enabled. Names are those of MetalLB's Pod. */}}
 
 {{- define "troupe.asRoot" -}}
 runAsNonRoot: false
@@ -22,7 +22,7 @@ imagePullPolicy: {{ . }}
 {{- end }}
 {{- end }}
 
-{{/* FRR wants to own its configuration, and writes it anew at each reload. */}}
+{{/* FRR must own its configuration files, because it rewrites them at each reload. */}}
 {{- define "troupe.frrInitContainer" -}}
 - name: cp-frr-files
   {{- include "troupe.frrImage" . | nindent 2 }}
@@ -50,7 +50,7 @@ imagePullPolicy: {{ . }}
       value: "true"
     - name: VTYSH_HISTFILE
       value: /dev/null
-  # FRR starts again what dies of it. This is for an FRR that hangs as a whole.
+  # FRR restarts its own daemons. This probe detects an FRR that hangs completely.
   livenessProbe:
     exec:
       command: [vtysh, -d, bgpd, -c, show version]

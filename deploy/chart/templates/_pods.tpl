@@ -1,7 +1,7 @@
 {{/* What the Pods of controller and speaker have in common. Each takes a dict: `root`, the chart's scope, and `of`, controller
 or speaker. */}}
 
-{{/* Values files that were written for MetalLB often spell out its default repository: ours is meant. */}}
+{{/* Values files that were written for MetalLB often name its default repository. It is replaced by Troupe's. */}}
 {{- define "troupe.image" -}}
 {{- $image := (index .root.Values .of).image -}}
 {{- $repository := $image.repository | default "troupe.invalid/troupe" -}}
@@ -23,13 +23,13 @@ annotations:
 labels:
   {{- include "troupe.selectorLabels" .root | nindent 2 }}
   app.kubernetes.io/component: {{ .of }}
-  {{- /* The plain manifests have the label "component": one command of the documents finds the Pods of both. */}}
+  {{- /* The plain manifests have the label "component", so the commands in the docs work with both. */}}
   {{- range $label, $value := merge (dict) ($own.labels | default dict) (dict "component" .of) }}
   {{ $label }}: {{ $value | quote }}
   {{- end }}
 {{- end }}
 
-{{/* Fields of the Pod's spec that are values, one to one. */}}
+{{/* Fields of the Pod's spec that are copied from the values. */}}
 {{- define "troupe.podFields" -}}
 {{- $own := index .root.Values .of -}}
 {{- with .root.Values.imagePullSecrets }}
@@ -81,7 +81,7 @@ affinity:
 {{- end }}
 {{- end }}
 
-{{/* All probes ask one port. A speaker listens on the node's loopback address alone. */}}
+{{/* All probes use one port. A speaker listens only on the node's loopback address. */}}
 {{- define "troupe.probes" -}}
 {{- $own := index .root.Values .of -}}
 {{- $of := .of -}}

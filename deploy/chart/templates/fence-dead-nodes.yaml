@@ -2,7 +2,7 @@
 {{- if .Values.rbac.create }}
 {{- if eq .Values.controller.deadNodes "fence" }}
 ---
-# What the controller may do besides with --dead-node-endpoints=fence: take the Pods of a dead node out of all Services.
+# Additional rights for --dead-node-endpoints=fence, which removes the Pods of a dead node from all Services.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -40,7 +40,7 @@ subjects:
 {{- end }}
 {{- if eq .Values.controller.deadNodes "fence" }}
 ---
-# A kubelet that renews its Lease lives.
+# A renewed kubelet Lease proves that the node is alive.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

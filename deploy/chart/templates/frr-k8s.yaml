@@ -1,4 +1,4 @@
-{{- /* What a speaker needs that hands BGP to a frr-k8s of yours, or takes it back. */}}
+{{- /* The rights that a speaker needs to use an external frr-k8s, or to stop using it. */}}
 {{- if and .Values.rbac.create .Values.speaker.enabled (or .Values.frrk8s.external .Values.frrk8s.namespace) }}
 {{- $name := printf "%s:frr-k8s" (include "troupe.fullName" .) }}
 {{- $namespace := .Values.frrk8s.namespace | default .Release.Namespace }}
@@ -24,7 +24,7 @@ metadata:
   labels:
     {{- include "troupe.labels" . | nindent 4 }}
 rules:
-  # What FRR refuses, and why.
+  # FRR's configuration errors.
   - apiGroups: [frrk8s.metallb.io]
     resources: [frrnodestates]
     verbs: [list, watch]

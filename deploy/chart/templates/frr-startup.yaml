@@ -1,4 +1,4 @@
-{{- /* What FRR begins with, before the speaker has told it anything. */}}
+{{- /* FRR's initial configuration, before the speaker has written one. */}}
 {{- if and .Values.speaker.enabled .Values.speaker.frr.enabled }}
 apiVersion: v1
 kind: ConfigMap

@@ -36,7 +36,7 @@ spec:
       {{- include "troupe.endpoint" (dict "monitor" $prometheus.podMonitor "tlsConfig" $prometheus.podMonitor.tlsConfig) | nindent 6 }}
 {{- end }}
 ---
-# Who may read /metrics, and the token by which Prometheus shows that it may.
+# The account that may read /metrics, and its token for Prometheus.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

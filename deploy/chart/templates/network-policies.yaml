@@ -31,7 +31,7 @@ spec:
   egress:
     - ports:
         - port: {{ .Values.networkpolicies.apiPort }}
-    {{- /* Kubelets: the controller asks whether a node is there that speakers report as silent. */}}
+    {{- /* Kubelets: the controller probes nodes that speakers report as silent. */}}
     - ports:
         - port: 10250
   ingress:

@@ -35,7 +35,7 @@ rules:
     resources: [customresourcedefinitions]
     resourceNames: [bgppeers.metallb.io]
     verbs: [get, update]
-  # Who asks for /metrics is asked about.
+  # To authenticate and authorize requests for /metrics.
   - apiGroups: [authentication.k8s.io]
     resources: [tokenreviews]
     verbs: [create]
@@ -112,7 +112,7 @@ rules:
     resources: [configmaps]
     resourceNames: [troupe-address-retention, troupe-address-probes]
     verbs: [list, watch, create, patch]
-  # The memberlist Secret and the webhook certificates are made here.
+  # The memberlist Secret and the webhook certificates are created here.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch, create, update]
@@ -120,7 +120,7 @@ rules:
     resources: [deployments]
     resourceNames: [{{ include "troupe.fullName" . }}-controller]
     verbs: [get]
-  # Leader election; without this role one controller works alone.
+  # Leader election; without this role, run only one controller.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, create, update]
@@ -140,14 +140,14 @@ rules:
   - apiGroups: [metallb.io]
     resources: [servicel2statuses/status, servicebgpstatuses/status]
     verbs: [patch]
-  # How BGP sessions stand; without the kind or these rules nothing is written.
+  # BGP session states. They are not written without the CRD or these rules.
   - apiGroups: [troupe.dev]
     resources: [bgpsessionstates]
     verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [troupe.dev]
     resources: [bgpsessionstates/status]
     verbs: [patch]
-  # What the speaker finds out about Services and other nodes. The controller says it in their status.
+  # The speaker's reports on Services and other nodes, which the controller evaluates.
   - apiGroups: [troupe.dev]
     resources: [servicereports, silentnodereports]
     verbs: [create, patch]
@@ -255,7 +255,7 @@ subjects:
     namespace: {{ .Release.Namespace | quote }}
 {{- end }}
 ---
-# MetalLB's programs watch these two kinds in all namespaces, and end when they may not.
+# MetalLB's programs watch these two kinds in all namespaces, and exit without this right.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

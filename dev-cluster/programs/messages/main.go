@@ -83,7 +83,7 @@ func main() {
 	for kind, t := range scheme.Scheme.AllKnownTypes() {
 		stable := kind.Version == "v1" || kind.Group == "autoscaling" && kind.Version == "v2"
 		_, isObject := reflect.New(t).Interface().(metav1.Object)
-		// Nobody creates these from a command line.
+		// These kinds are not created from a command line.
 		rare := kind.Group == "resource.k8s.io" || kind.Group == "flowcontrol.apiserver.k8s.io" || kind.Group == "admissionregistration.k8s.io"
 		if !stable || rare || !isObject || kind.Version == runtime.APIVersionInternal {
 			continue

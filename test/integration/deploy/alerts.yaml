@@ -18,7 +18,7 @@ tests:
               summary: No node announces 192.0.2.1
               description: >-
                 Service default/web has the address 192.0.2.1, and no node announces the address: clients cannot
-                reach the Service. `troupe explain service default/web` says for each node why.
+                reach the Service. `troupe explain service default/web` shows the reason for each node.
   - name: layer 2 has one node for an address, BGP has several
     interval: 1m
     input_series:

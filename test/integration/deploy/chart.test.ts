@@ -168,7 +168,7 @@ const refused: readonly (readonly [object, string])[] = [
   ],
   [
     { frrk8s: { external: true }, speaker: { frr: { enabled: true } } },
-    "speaker.frr.enabled and frrk8s.external cannot both be true. A router takes one BGP session from a node.",
+    "speaker.frr.enabled and frrk8s.external cannot both be true. A router accepts one BGP session from a node.",
   ],
   [
     { frrk8s: { external: true, secretPassthrough: true } },

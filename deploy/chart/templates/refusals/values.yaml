@@ -24,7 +24,7 @@ deeper folders first, and of those the last by name. So these sentences come bef
 {{- end }}
 
 {{- if and (not .Values.speaker.memberlist.enabled) .Values.speaker.nodeSelector }}
-{{- fail "speaker.nodeSelector: must be empty when speaker.memberlist.enabled is false. Without gossip each node takes every other node for one with a speaker." }}
+{{- fail "speaker.nodeSelector: must be empty when speaker.memberlist.enabled is false. Without gossip each speaker assumes that every node runs a speaker." }}
 {{- end }}
 
 {{- if and .Values.prometheus.podMonitor.enabled .Values.prometheus.serviceMonitor.enabled }}
@@ -42,5 +42,5 @@ deeper folders first, and of those the last by name. So these sentences come bef
 {{- fail "frrk8s.secretPassthrough: needs frrk8s.external=true and frrk8s.namespace. Elsewhere the speaker reads the Secrets itself." }}
 {{- end }}
 {{- if and .Values.speaker.frr.enabled .Values.frrk8s.external }}
-{{- fail "speaker.frr.enabled and frrk8s.external cannot both be true. A router takes one BGP session from a node." }}
+{{- fail "speaker.frr.enabled and frrk8s.external cannot both be true. A router accepts one BGP session from a node." }}
 {{- end }}
