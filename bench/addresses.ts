@@ -1,6 +1,6 @@
-// A thousand addresses on one node beside one: `node bin/with-node.mjs bench/addresses.ts [--addresses 1,1000] [--runs 5]`.
-// Three nodes; node-1 leads all addresses and node-2 comes next. How long from `kill -9` of node-1's speaker to node-2's
-// first announcement and to the first announcement of the last address, and ARP latency from the client meanwhile at rest.
+// Compares one address with a thousand on one node: `node bin/with-node.mjs bench/addresses.ts [--addresses 1,1000] [--runs
+// 5]`. Of three nodes, node-1 leads all addresses and node-2 is the standby. Measures the client's ARP latency at rest, and
+// the time from `kill -9` of node-1's speaker to node-2's announcements of the first and the last address.
 import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"

@@ -1,13 +1,14 @@
-// Assign and release, per second, at several degrees of fullness: `node bin/with-node.mjs bench/allocator.ts [--rounds 5]`.
+// Measures assignments and releases per second at several fill levels: `node bin/with-node.mjs bench/allocator.ts [--rounds
+// 5]`.
 //
-//   one pool      the pool's book alone: a new Service comes and goes; or one of those present, picked at random, goes and
-//                 comes, which with many of them is mostly waiting for memory. Of large pools as many addresses are held as
-//                 Services fit into a cluster.
-//   1,000 pools   the whole decision against a book of all pools, and the release. A Service names its pool, or takes
-//                 what comes: every pool full to so many percent, or so many percent of the pools full and the rest empty.
-//   live          the same as the latter, with an actor for each pool and Service and a cluster in memory, status written.
+//   one pool      The pool allocator alone. Either a new Service is added and removed, or a random existing one is removed
+//                 and added, which is memory-bound in a large pool. A large pool holds at most as many addresses as a
+//                 cluster can have Services.
+//   1,000 pools   The whole decision on an allocation table, and the release. A Service requests a pool or takes any.
+//                 Either every pool is filled to the percentage, or that percentage of the pools is full.
+//   live          The same with an actor for each pool and Service, an in-memory cluster, and status writes.
 //
-// Medians of the rounds, in CPU time of the one thread that does it all: others on the machine disturb it less.
+// The figures are medians of the rounds in CPU time, which other load on the machine disturbs less than wall time.
 import { AllocationTable } from "../decisions/allocation/allocation-table.ts"
 import { decideAllocation } from "../decisions/allocation/decide.ts"
 import { type SharingTerms, PoolAllocator } from "../decisions/allocation/pool-allocator.ts"

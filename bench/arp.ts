@@ -1,7 +1,7 @@
-// ARP request to reply, through the whole responder thread (worker, supervision, actor), beside the least that a C
-// program can do, on the same veth pair in the same run. `node bin/with-node.mjs bench/arp.ts [--realtime]`; needs root
-// and gcc. With --realtime responder and prober have real-time priority, both alike: on a machine that is busy with
-// other things the plain figures tell about its scheduler.
+// Measures the time from an ARP request to its reply through the whole responder thread (worker, supervision, actor). A
+// minimal C responder on the same veth pair is the baseline. Needs root and gcc: `node bin/with-node.mjs bench/arp.ts
+// [--realtime]`. --realtime gives both responders and the prober real-time priority. Without it, a busy machine's figures
+// mostly measure its scheduler.
 import { execFileSync } from "node:child_process"
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { loadavg, tmpdir } from "node:os"
@@ -46,7 +46,7 @@ for (const name of ["responder", "prober"]) {
   execFileSync("gcc", ["-O2", "-Wall", "-o", binary(name), source], { stdio: "inherit" })
 }
 
-/** The thread that answers: the C program's only one, the packet thread of the other. */
+/** Returns the ID of the thread that replies: the C program's only thread, or Troupe's layer 2 thread. */
 function responderThread(pid: number, which: Implementation): string {
   const name = which === "c" ? "responder" : "layer2"
   const found = readdirSync(`/proc/${pid}/task`).find(
@@ -68,7 +68,7 @@ async function measure(which: Implementation, load: Load): Promise<void> {
     if ((await until(answers)) === undefined) throw new Error(`${which} does not answer`)
     const thread = responderThread(pid, which)
     if (realtime) execFileSync("chrt", ["-f", "-p", "1", thread])
-    // Announcements are over and the parsing has begun.
+    // Wait until the announcements have ended and the parsing has started.
     await sleep(6000)
     const prober = [...(realtime ? ["chrt", "-f", "1"] : []), binary("prober"), "eth0"]
     const probe = async <T>(...args: readonly string[]): Promise<T> =>

@@ -1,17 +1,16 @@
-// BFD while the machine has other things to do: does it call a path lost that is not, and how soon does it know of one
-// that is? `node bin/with-node.mjs bench/bfd-busy.ts [short | seconds rounds]`; needs root and BIRD.
+// Measures false failures and detection times of BFD on an overloaded machine. Needs root and BIRD: `node bin/with-node.mjs
+// bench/bfd-busy.ts [short | seconds rounds]`. The default is 600 s and 60 rounds, and `short` is 20 s and 5.
 //
-// 600 s and 60 rounds; `short`: 20 s and 5. Two speakers side by side, each with its BFD thread and one session with a
-// BIRD in another network namespace: 50 ms × 3, and 10 ms × 3. All the while
+// Two speakers each have one session with a BIRD in another network namespace, at 50 ms × 3 and at 10 ms × 3. The load exceeds
+// two cores:
 //
-//   - the main thread of each speaker does nothing but count,
-//   - one core is kept busy by a process at ordinary priority, which is pinned to it,
+//   - The main thread of each speaker runs a busy loop.
+//   - A pinned process at normal priority keeps one core busy.
 //
-// so that with two cores there is more to do than can be done. BFD threads have asked for real-time priority, as always,
-// and BIRD is given the same: what is judged is who keeps time. False downs are counted by the speaker, and BIRD is asked
-// since when it has had the session up.
+// The BFD threads have real-time priority as usual, and BIRD gets the same. The speaker counts false failures, and BIRD's
+// session uptime confirms the count.
 //
-//   detected  SIGSTOP to BIRD → the thread knows. A main thread that is busy hears of it later; the time is the thread's.
+//   detected  From SIGSTOP of BIRD until the BFD thread detects it. A busy main thread is notified later.
 import { spawn } from "node:child_process"
 import { loadavg } from "node:os"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -76,7 +75,7 @@ interface Lost {
   readonly ts?: string
   readonly reason?: string
 }
-/** The thread's own log: it does not wait for the main thread. */
+/** Reads the BFD thread's own log, which does not wait for the main thread. */
 const losses = ({ net }: Side): readonly Lost[] =>
   net.speaker.lines.filter((line) => (line as Lost).msg === "BFD session down") as Lost[]
 
@@ -86,7 +85,7 @@ async function steady(one: Side): Promise<readonly string[]> {
   const birdBefore = upSince(one)
   const unblocked = block(one, seconds * 1000)
   await unblocked()
-  // What the thread has reported meanwhile has to be read first.
+  // Let the main thread process the reports that queued up meanwhile.
   await sleep(5_000)
   const after = await fresh(one)
   const lost = losses(one).slice(lostBefore)

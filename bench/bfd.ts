@@ -1,5 +1,5 @@
-// Many BFD sessions between two threads in two network namespaces: packets a second, CPU, flaps, how long the wire was
-// silent at most. `node bin/with-node.mjs bench/bfd.ts [short | sessions [interval ms] [seconds]]`; needs root.
+// Measures many BFD sessions between two threads in two network namespaces: packet rate, CPU, flaps and the longest gap
+// between packets. Needs root: `node bin/with-node.mjs bench/bfd.ts [short | sessions [interval ms] [seconds]]`.
 import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"

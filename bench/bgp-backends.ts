@@ -1,10 +1,11 @@
-// One Service more: from the speaker's decision to the route at the router, by who speaks BGP.
-// `node bin/with-node.mjs bench/bgp-backends.ts [--rounds 8] [--services 1] [--only native,frr,frr-k8s]`
+// Measures the time from the speaker's decision on a new Service to its route at the router, for each BGP backend. Needs root,
+// BIRD, FRR, frr-pythontools and Go:
 //
-// Our own session, FRR beside the speaker, and frr-k8s, each with the same router (BIRD). The router is asked every few
-// milliseconds. The new address is in the middle of the others. `fewest routes`: how many routes of the other
-// Services the router had while one came or went. frr-k8s runs as it is shipped: it waits 3 s before a reload. Needs root,
-// BIRD, FRR, frr-pythontools and Go.
+//     node bin/with-node.mjs bench/bgp-backends.ts [--rounds 8] [--services 1] [--only native,frr,frr-k8s]
+//
+// The native session, the FRR sidecar and frr-k8s each peer with BIRD, which is polled every few milliseconds. The new address
+// sorts in the middle of the others. `fewest routes` is the minimum number of other Services' routes at the router during a
+// change. frr-k8s runs unmodified, so it waits 3 s before a reload.
 import { spawn } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { text } from "node:stream/consumers"
@@ -80,7 +81,7 @@ async function measure(site: Site, { name, want, stop }: Backend): Promise<reado
   const addedMs: number[] = []
   const removedMs: number[] = []
   let minCount = others.length
-  /** Whether the router has that route. */
+  /** Returns true if the router has the route. */
   const has = (prefix: string): boolean => {
     const there = routesAt(site)
     minCount = Math.min(minCount, there.length - Number(there.includes(one)))
@@ -114,7 +115,7 @@ async function measure(site: Site, { name, want, stop }: Backend): Promise<reado
 
 const backends = { native: async () => native(), frr: startBackend, "frr-k8s": frrK8s }
 
-/** Each with a router and an FRR of its own: FRR takes minutes to forget a thousand routes. */
+/** Gives each backend a new router and FRR, because FRR takes minutes to remove a thousand routes. */
 async function measureApart(backendName: keyof typeof backends): Promise<readonly string[]> {
   const endings: (() => Promise<void>)[] = []
   try {

@@ -1,10 +1,11 @@
-// One Service more, or one less, among many: from the message to the UPDATE on the wire.
-// `node bin/with-node.mjs bench/bgp-change.ts [short | routes changes]`; 10,000 routes and 1,000 changes; `short`: 100.
+// Measures the time from adding or removing one of many Services to the UPDATE on the wire: `node bin/with-node.mjs
+// bench/bgp-change.ts [short | routes changes]`. The default is 10,000 routes and 1,000 changes, and `short` makes 100
+// changes.
 //
-// The message is the whole new set, the worst case: a speaker sends only the changed prefixes. The UPDATE has
-// arrived when its last octet is at a socket in the main thread, over loopback. Services come one by one, every 20 ms.
+// The message has the whole new set, which is the worst case: a speaker sends only the changed prefixes. The UPDATE has
+// arrived when its last octet reaches a loopback socket in the main thread. There is one change every 20 ms.
 //
-// Beside it, without the thread: what the difference costs alone, from the new set to the bytes.
+// It also measures the diff and the encoding alone, without the thread.
 import { setTimeout as sleep } from "node:timers/promises"
 import type { DesiredPeer, RouteGroup } from "../actors/session/messages.ts"
 import { diffRibOut, buildUpdates, type RouteContext } from "../protocols/bgp/rib-out.ts"

@@ -1,9 +1,9 @@
-// Many peers in one speaker: memory for each, and whether keepalives are on time while the main thread is blocked.
-// `node bin/with-node.mjs bench/bgp-peers.ts [short | peers routes]`; 100 peers with 10,000 routes; `short`: 20 with 1,000.
+// Measures the memory per peer, and whether keepalives stay on time while the main thread is blocked: `node bin/with-node.mjs
+// bench/bgp-peers.ts [short | peers routes]`. The default is 100 peers with 10,000 routes, and `short` is 20 with 1,000.
 //
-// Speaker and peers are processes of their own, over TCP on loopback. The peers ask for a hold time of three seconds, the
-// shortest there is, so a KEEPALIVE is due every 0.75 to 1 s; they note how long they heard nothing. A main thread that
-// had a part in it would lose every session in the five seconds for which it is blocked.
+// The speaker and the peers are separate processes on loopback. The peers propose the minimum hold time of three seconds, so a
+// KEEPALIVE is due every 0.75 to 1 s. They record the gaps between messages. If keepalives depended on the main thread,
+// blocking it for five seconds would drop every session.
 import { type ChildProcessByStdio, spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 import type { Readable, Writable } from "node:stream"

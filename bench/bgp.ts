@@ -1,21 +1,22 @@
-// How long until a router has so many routes, and until it has lost them again: Troupe's session, GoBGP and BIRD as the
-// sender, each towards a BIRD of its own, in turn, in the same run.
+// Measures how long a router takes to receive and to lose many routes. Troupe, GoBGP and BIRD send one after the other in the
+// same run, each to its own BIRD.
 //
 //     node bin/with-node.mjs bench/bgp.ts [short | routes …] [--rounds=N]
 //
-// 1,000, 10,000 and 100,000 routes in five rounds; `short`: the first two in two. Needs root, bird, gobgp, gobgpd, tcpdump.
+// The default is 1,000, 10,000 and 100,000 routes in five rounds. `short` runs the first two sizes in two rounds. Needs root,
+// bird, gobgp, gobgpd and tcpdump.
 //
-// Every sender is a process of its own and has all its routes, one set of attributes, before its session opens. The
-// receiving BIRD is asked how many it has, over its control socket, as often as it answers.
+// Each sender is a separate process and has all its routes, with one set of attributes, before its session opens. The
+// receiving BIRD's route count is polled continuously on its control socket.
 //
-//   session   SYN on the wire (tcpdump's time stamp, the attempt that was taken) → BIRD has all routes. OPEN and KEEPALIVE
-//             both ways are in it; how long a sender waits before it tries to connect is not.
-//   withdraw  the order → BIRD has none. Troupe: the empty set, to its process. BIRD: its static routes are disabled.
-//             GoBGP: the peer that it has learnt them from says goodbye.
-//   announce  the order → BIRD has all again, over the open session. Troupe: the whole set, to its process. BIRD: its
-//             static routes are enabled. There is no such order for GoBGP: it would have to learn them first.
-//   CPU       of the sender's process for session and withdrawal; memory: resident at the end, and at most.
-//   wire      UPDATEs and their octets, as captured in one more round.
+//   session   From the SYN of the successful attempt (tcpdump's timestamp) until BIRD has all routes. It includes OPEN
+//             and KEEPALIVE in both directions, but not the sender's delay before it connects.
+//   withdraw  From the command until BIRD has no route. Troupe gets the empty set, BIRD disables its static routes, and
+//             GoBGP loses the peer that it learned the routes from.
+//   announce  From the command until BIRD has all routes again, on the open session. Troupe gets the whole set, and BIRD
+//             enables its static routes. GoBGP has no such command, because it would have to learn the routes first.
+//   CPU       CPU time of the sender for session and withdrawal. Memory is its final and its peak RSS.
+//   wire      UPDATEs and their octets, captured in an extra round.
 import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -68,7 +69,7 @@ async function line(link: Link, peerAsn: number, sender: RouteSender): Promise<v
 
 const nowMs = (): number => performance.timeOrigin + performance.now()
 
-/** From now on. */
+/** Returns the milliseconds until BIRD has `count` routes. */
 async function untilImported({ control, sender }: Line, count: number): Promise<number> {
   const startMs = nowMs()
   while ((await control.imported("speaker")) !== count) {
@@ -134,7 +135,7 @@ const perPrefix = (octets: number, count: number): string => (octets / count).to
 async function table(count: number): Promise<void> {
   const measured = new Map<RouteSender, Measured>()
   for (const { sender } of lines) measured.set(sender, { session: [], withdraw: [], announce: [], cpuMs: [] })
-  // The first is to warm up: code that is not compiled yet, pages that were never touched.
+  // The first round warms up the compiler and the memory pages.
   for (let i = 0; i <= rounds; i++) {
     for (const one of lines) await round(one, count, i === 0 ? undefined : measured.get(one.sender))
   }

@@ -1,7 +1,6 @@
-/*
- * The controller with many Services, over the lab's API server in a process of its own:
- * `node bin/with-node.mjs bench/controller.ts [--services 10000]`, a multiple of 100 up to 25,600. Both share the
- * machine's processors.
+/**
+ * Measures the controller with many Services: `node bin/with-node.mjs bench/controller.ts [--services 10000]`. The count is a
+ * multiple of 100, up to 25,600. The embedded API server runs in a separate process on the same processors.
  */
 import { fork } from "node:child_process"
 import { once } from "node:events"
@@ -291,7 +290,7 @@ function table(rows: readonly (readonly string[])[]): string {
 if (process.argv[2] === "api") await serveApi()
 else {
   const { services } = parseBenchOptions({ services: 10_000 })
-  // Every pool gets as many, and has 256 addresses.
+  // Services are spread evenly over the pools, which have 256 addresses each.
   if (services === 0 || services % poolCount !== 0 || services > poolCount * 256)
     exitWithUsageError(`--services: not a multiple of ${poolCount} up to ${poolCount * 256}: ${services}`)
   await measure(services)

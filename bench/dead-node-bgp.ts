@@ -1,10 +1,9 @@
-// A node of a real cluster loses its power while a router sends requests to it: how many requests fail with each setting of the
-// BGPPeer, for both values of `externalTrafficPolicy`. A Service by layer 2 with `Local` is asked beside them. Three nodes,
-// `deadNodes=fence`, BIRD as router. Needs what `bench/dead-node.ts` needs:
+// Counts the failed requests when a node of a real cluster loses power while a router sends traffic to it, for each BGPPeer
+// setting and both values of `externalTrafficPolicy`. A layer 2 Service with `Local` is measured at the same time. Each
+// setting gets its own cluster with three nodes, `deadNodes=fence` and BIRD as the router. Has the same prerequisites as
+// `bench/dead-node.ts`:
 //
 //     node bin/with-node.mjs bench/dead-node-bgp.ts [--runs 3] [--seconds 60] [--peer default,hold-3s,bfd-300ms,bfd-50ms]
-//
-// Each setting has a cluster of its own.
 import * as actions from "../lab/actions.ts"
 import { systemNamespace } from "../lab/objects.ts"
 import { router } from "../lab/router.ts"
@@ -48,7 +47,7 @@ async function addWithPolicy(cluster: DevCluster, pool: string, externalTrafficP
   return ipv4
 }
 
-/** Gives a function that makes one run. The run gives a function that brings the node back. */
+/** Returns a function that performs one run. The run returns a function that restores the node. */
 async function prepare(cluster: DevCluster, peer: string) {
   await installTroupe(cluster, "--set", "controller.deadNodes=fence")
   const web = await addWeb(cluster)

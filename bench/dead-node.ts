@@ -1,13 +1,14 @@
-// A node of a real cluster loses its power, or its link: how many requests to a Service fail, and for how long, with Kubernetes'
-// own order of events (`report`) and with `--dead-node-endpoints=fence`. Ten requests a second, each by a new connection; one Pod
-// on each node. Needs what `npm run cluster` needs, and Debian's `conntrack`. A run takes some two minutes:
+// Measures how many requests to a Service fail, and for how long, when a node of a real cluster loses its power or its link.
+// It compares Kubernetes' own handling (`report`) with `--dead-node-endpoints=fence`. Each node has one Pod, and a client
+// opens ten connections a second. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. A run takes about two
+// minutes:
 //
 //     node bin/with-node.mjs bench/dead-node.ts [--runs 3] [--nodes 3,5] [--seconds 60] [--nodes-at-once 3]
 //         [--loses power,link] [--node announcing,another] [--dead-nodes report,fence]
 //
-// `--nodes-at-once`: several clusters share the runs, to save time, with at most so many nodes together. At least one cluster runs.
-// No node boots while any cluster is measured.
-// Each run prints a line. The table comes at the end, and also when it is interrupted or fails before.
+// To save time, several clusters share the runs. `--nodes-at-once` limits their total number of nodes, but at least one
+// cluster runs. No node boots during a measurement. Each run prints a line. The table is printed at the end, also after an
+// interrupt or a failure.
 import * as actions from "../lab/actions.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
@@ -40,7 +41,7 @@ interface Site {
 
 const results = new Results()
 
-/** Gives a function that brings the node back. */
+/** Returns a function that restores the node. */
 async function measure({ cluster, ip }: Site, { deadNodes, node, loses }: Case) {
   const { nodes } = cluster.layout
   async function choose() {
@@ -61,7 +62,7 @@ async function measureAll(clusters: readonly DevCluster[], deadNodes: string): P
       return { cluster, ip: await addWeb(cluster) }
     }),
   )
-  // A lost link takes longer to heal than lost power. Clusters wait less for each other if they lose the same.
+  // A link loss takes longer to heal than a power loss. Grouping runs by fault shortens the waits between clusters.
   const waiting = options.loses.flatMap((loses) =>
     Array.from({ length: options.runs }, () => options.node.map((node) => ({ deadNodes, node, loses }))).flat(),
   )

@@ -1,5 +1,5 @@
-// What `troupe diagnose` takes, and what it costs the speakers: `node bin/with-node.mjs bench/diagnose.ts [--services 1000]
-// [--rounds 5]`. A lab of three nodes; CPU time by the kernel's own count.
+// Measures the duration of `troupe diagnose` and its CPU cost for the speakers, in a lab of three nodes: `node
+// bin/with-node.mjs bench/diagnose.ts [--services 1000] [--rounds 5]`. CPU time is read from the kernel.
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
@@ -28,7 +28,7 @@ async function fill(lab: Lab): Promise<void> {
   })
 }
 
-/** Seconds on a processor since the speakers began, all three together. */
+/** Returns the total CPU time of the three speakers, in seconds. */
 const speakersCpuSeconds = (lab: Lab): number =>
   lab.layout.nodes
     .flatMap(({ name }) => [...readThreadCpuTimes(lab.processes.pid(name) ?? 0).values()])

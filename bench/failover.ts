@@ -1,7 +1,8 @@
-// How long nobody answers ARP for an address when its leader fails, seen by a client that asks every 10 ms:
-// `node bin/with-node.mjs bench/failover.ts [--runs 50] [--nodes 3,5] [--faults kill,link,stop] [--gossip-runs 5]`.
-// `--quiet-minutes 10`: no fault; both cores loaded and speakers paused for 300 ms, to count false take-overs, and with
-// `--probe-loss 5` that share of the heartbeat and ARP frames that reach each node is lost besides.
+// Measures the ARP outage after a leader fails, as seen by a client that sends a request every 10 ms: `node bin/with-node.mjs
+// bench/failover.ts [--runs 50] [--nodes 3,5] [--faults kill,link,stop] [--gossip-runs 5]`.
+//
+// `--quiet-minutes 10` counts false take-overs instead, with both cores loaded and speakers paused for 300 ms. `--probe-loss
+// 5` also drops that percentage of the heartbeat and ARP frames at each node.
 import { type ChildProcess, spawn } from "node:child_process"
 import fs from "node:fs"
 import os from "node:os"

@@ -1,15 +1,17 @@
-// A real cluster in which no node dies, but much else happens: how many nodes does Troupe take for dead all the same, with
-// `controller.deadNodes=fence`? It should be none. Three nodes, one Pod on each, ten requests a second. Needs what
-// `npm run cluster` needs, and Debian's `etcd-client`:
+// Counts how often `controller.deadNodes=fence` declares a live node dead in a disturbed real cluster. The count should be
+// zero. There are three nodes with one Pod each, and ten requests a second. Needs the prerequisites of `npm run cluster` and
+// Debian's `etcd-client`:
 //
 //     node bin/with-node.mjs bench/false-fences.ts [--minutes 60] [--seed 1] [--busy 2]
 //         [--disturbances nothing,processes,api-server,speakers,controller]
 //
-// The seed chooses what happens, to which node and for how long; every third time the switch loses 5 % of all frames
-// meanwhile. `--busy`: so many processes that do nothing but take processor time. Each disturbance prints a line. A node that
-// is taken for dead also prints what the controllers, the speakers and Kubernetes say. The table comes at the end, and also
-// when it is interrupted. Exit code 0: no node was taken for dead. Runs with different seeds can go on at the same time.
-// At the end one node really loses its power. The run fails unless that node is fenced: this shows that a fence is noticed.
+// The seed selects each disturbance, its node and its duration. During every third one, the switch also drops 5 % of all
+// frames. `--busy` is the number of busy-loop processes. Runs with different seeds can run concurrently.
+//
+// Each disturbance prints a line. A false fence also prints the logs and Events of the controllers, the speakers and
+// Kubernetes. The table is printed at the end, also after an interrupt. Exit code 0 means that there was no false fence.
+//
+// As a control, one node really loses power at the end. The run fails unless that node is fenced.
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { uniformInt } from "pure-rand/distribution/uniformInt"
@@ -45,9 +47,9 @@ interface Row {
 
 const rows = new Map<string, Row>()
 const lossPercent = 5
-/** A request is given up after two seconds. */
+/** A request times out after two seconds. */
 const lastAnswerMs = 2_500
-/** After a restart of the API server, the controller believes reports again within this time. */
+/** After a restart of the API server, the controller accepts reports again within this time. */
 const reconnectedMs = 60_000
 
 function chanceOf(seed: number): SeededChoices {
@@ -56,7 +58,7 @@ function chanceOf(seed: number): SeededChoices {
   return { between, of: <T>(all: readonly T[]) => all[between(0, all.length - 1)] as T }
 }
 
-/** Prints the last logs and Events of controllers, speakers and Kubernetes, to find out why a node was taken for dead. */
+/** Prints the latest logs and Events of controllers, speakers and Kubernetes, to explain a false fence. */
 async function explain(cluster: DevCluster): Promise<void> {
   const inSystem = ["--namespace", systemNamespace]
   const logs = ["--selector=app.kubernetes.io/name", "--all-containers", "--prefix", "--max-log-requests=50"]

@@ -1,9 +1,10 @@
-// What 1,000 new Services cost the API server where frr-k8s speaks BGP: how often a speaker writes its FRRConfiguration, how
-// large the object is, and how long after the last Service it has all of them.
-// `node bin/with-node.mjs bench/frr-k8s-writes.ts [--services 1000] [--seconds 0,2,10]`
+// Measures the API server load of 1,000 new Services with the frr-k8s backend: the number of FRRConfiguration writes, the
+// object's size, and the delay from the last Service to the complete object.
 //
-// `--seconds`: the time within which the Services get their addresses. Each address is a change of its own. The API server is
-// the lab's, and there is no FRR.
+//     node bin/with-node.mjs bench/frr-k8s-writes.ts [--services 1000] [--seconds 0,2,10]
+//
+// `--seconds` is the period over which the Services get their addresses, each in a separate change. It uses the embedded API
+// server and no FRR.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"

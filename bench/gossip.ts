@@ -1,13 +1,16 @@
-// What gossip costs at rest: bytes, packets and CPU per node and second, beside real memberlist nodes with the same settings
-// (MetalLB's, with a key). `node bin/with-node.mjs bench/gossip.ts [--memberlist 3,50,200] [--troupe 3,50] [--simulated 3,50,200]
-// [--seconds 90]`; needs root and Go. Each ring of processes has a network namespace of its own, whose loopback interface
-// counts. A process of ours takes some 80 MB: `--troupe 200` is for large machines.
+// Measures the bytes, packets and CPU time of idle gossip per node and second. Real memberlist nodes with the same settings
+// (MetalLB's, with a key) are the baseline. Needs root and Go:
+//
+//     node bin/with-node.mjs bench/gossip.ts [--memberlist 3,50,200] [--troupe 3,50] [--simulated 3,50,200] [--seconds 90]
+//
+// Each ring has its own network namespace, whose loopback counters are read. A Troupe process takes about 80 MB, so `--troupe
+// 200` needs a large machine.
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { loadavg } from "node:os"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
-import { buildReal } from "../test/support/gossip/processes.ts"
+import { buildMemberlist } from "../test/support/gossip/processes.ts"
 import { goProgram, unmet } from "../test/support/prerequisites.ts"
 import type { RingMeasurement } from "./gossip/ring.ts"
 import { simulatedRing } from "./gossip/simulated.ts"
@@ -54,7 +57,7 @@ console.log(`gossip at rest, per node and second, for ${seconds} s; load average
 const head = ["bytes", "packets", "CPU", "bytes a packet"].map((cell) => cell.padStart(14)).join("")
 console.log(`${"".padEnd(28)}${"nodes".padStart(6)}${head}`)
 if (unmet(goProgram) === undefined) {
-  const peer = buildReal()
+  const peer = buildMemberlist()
   try {
     for (const size of memberlist) row("memberlist, processes", size, await ring("memberlist", size, peer.binary))
   } finally {

@@ -1,6 +1,6 @@
-// What a client sees of planned hand-overs, in a lab: HTTP requests, each over a connection of its own, while the node that
-// answers is stopped, drained, tainted or put out of service, and comes back.
-// `node bin/with-node.mjs bench/handoff.ts [--runs 5] [--nodes 3] [--rate 200] [--forget-ms 50] [--only sigterm,drain]`.
+// Measures planned hand-overs from a client's view in a lab. HTTP requests, each on a new connection, run while the announcing
+// node is stopped, drained, tainted or marked out of service, and then returns: `node bin/with-node.mjs bench/handoff.ts
+// [--runs 5] [--nodes 3] [--rate 200] [--forget-ms 50] [--only sigterm,drain]`.
 import { setTimeout } from "node:timers/promises"
 import { requestDrain } from "../admin/connect/debug-client.ts"
 import { addService, applyConfiguration, arpAnswerer, routedVia, speakersAgree } from "../lab/actions.ts"
@@ -107,7 +107,7 @@ try {
   const all = lab.layout.nodes.map(({ name }) => name)
   const prober = probe(lab, ip)
   const ready = async () => {
-    // A speaker that starts on a busy machine takes its time.
+    // A speaker starts slowly on a busy machine.
     await until("gossip to converge", 120_000, async () => {
       for (const name of all) {
         const status = await debugStatus(lab, name)

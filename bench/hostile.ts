@@ -138,7 +138,7 @@ async function controllerUnderAttack(lab: Lab): Promise<void> {
   }
 }
 
-/** Whether anything is answered within a second, as for a kubelet. */
+/** Returns true if there is any response within a second, like a kubelet probe. */
 function answers(connect: () => net.Socket, at: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect()

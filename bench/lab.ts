@@ -1,4 +1,5 @@
-// From `kubectl apply` of a Service to the first `curl` that succeeds, in a lab: `node bin/with-node.mjs bench/lab.ts`.
+// Measures the time from `kubectl apply` of a Service to the first successful `curl` in a lab: `node bin/with-node.mjs
+// bench/lab.ts`.
 import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
@@ -20,7 +21,7 @@ const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-bench-"))
 try {
   await applyConfiguration(lab)
   const rows: { apply: number; address: number; curl: number }[] = []
-  // One more than counted: the first warms up.
+  // The first run is a warm-up and is not counted.
   for (let i = 0; i <= runs; i++) {
     const object = service(`bench-${i}`, i % 2 === 0 ? undefined : "routed")
     const file = path.join(directory, "service.json")

@@ -1,7 +1,6 @@
-// What controller and speakers take in a cluster: memory as their nodes see it, and CPU time at rest. A real Kubernetes of three
-// nodes (dev-cluster), installed by the chart: `node bin/with-node.mjs bench/memory.ts`. Needs what `npm run cluster` needs.
-// `--services 1000`: how many Services the last table has. `--metallb DIRECTORY`: MetalLB's own programs `controller` and
-// `speaker`, static, run by the same Pods afterwards.
+// Measures the memory and idle CPU time of controller and speakers, installed by the chart on a real three-node cluster: `node
+// bin/with-node.mjs bench/memory.ts`. Needs the prerequisites of `npm run cluster`. `--services 1000` sets the number of
+// Services for the last table. `--metallb DIRECTORY` then runs MetalLB's static `controller` and `speaker` in the same Pods.
 import fs from "node:fs"
 import path from "node:path"
 import { layerTar } from "../deploy/image/layer.ts"
@@ -24,7 +23,7 @@ interface Process {
   readonly cpuSeconds: number
 }
 
-/** `speaker 110592 155`: what it is, resident kB, and hundredths of a second of CPU time. */
+/** Prints lines such as `speaker 110592 155`: the role, the RSS in kB, and the CPU time in hundredths of a second. */
 const script = `for p in /proc/[0-9]*; do
   for role in speaker controller; do
     tr '\\0' ' ' 2>/dev/null <$p/cmdline | grep -qE "^(/bin/node .*)?/$role " || continue
@@ -66,7 +65,7 @@ async function show(cluster: DevCluster, title: string, started: readonly Proces
 /** A range for benchmarks (RFC 2544): the lab's own pool is small. */
 const manyAddresses = layer2Pool("many", ["198.18.0.0/16"])
 
-/** The same chart with MetalLB's programs in the image: the Pods differ in nothing else but the user, who must be root. */
+/** Installs the same chart with MetalLB's programs in the image. The Pods differ only in the user, which must be root. */
 async function installMetalLB(cluster: DevCluster, directory: string): Promise<void> {
   const platform = platforms.find(({ architecture }) => (architecture === "arm64") === (process.arch === "arm64"))
   if (platform === undefined) throw new Error(`there is no image for ${process.arch}`)
@@ -105,7 +104,7 @@ try {
   if (services > 1) {
     await cluster.apply(manyAddresses)
     const more = Array.from({ length: services - 1 }, (_, i) => service(`more-${i}`, "many"))
-    // kubectl takes its time.
+    // Apply in batches, because kubectl is slow.
     for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
     await until("addresses for all", 300_000, async () => {
       const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as {

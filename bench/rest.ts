@@ -1,6 +1,6 @@
-// What daemons cost when nothing happens: `node bin/with-node.mjs bench/rest.ts [--nodes 3] [--services 200] [--seconds 60]
-// [--rounds 3]`. A lab in which every Service has an address on layer 2; CPU time of each thread by the kernel's own count.
-// Nothing is printed before the first lab has rested and all its rounds are over: some 40 s even with `--seconds 2`.
+// Measures the CPU time of each thread of idle daemons, in a lab in which every Service has a layer 2 address: `node
+// bin/with-node.mjs bench/rest.ts [--nodes 3] [--services 200] [--seconds 60] [--rounds 3]`. The first output appears after
+// the first lab has finished all rounds, which takes about 40 s even with `--seconds 2`.
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { preflight } from "../lab/lock.ts"
@@ -37,7 +37,7 @@ async function fill(lab: Lab, liveness: boolean): Promise<void> {
 
 type Shares = Map<string, number[]>
 
-/** Per cent of one core, by process and thread, once a round. */
+/** Returns the percentage of one core by process and thread, for each round. */
 async function measure(lab: Lab): Promise<Shares> {
   const names = ["controller", ...lab.layout.nodes.map(({ name }) => name)]
   const shares: Shares = new Map()

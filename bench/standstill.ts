@@ -1,10 +1,10 @@
-// A whole machine stands still, as a virtual machine that is moved: no process runs, and no packet leaves it. That looks like
-// a dead node. What does the mistake cost with `controller.deadNodes=fence`, until everything is as before? Three nodes, one
-// Pod on each, ten requests a second. Needs what `npm run cluster` needs, and nothing else beside it:
+// Pauses a whole machine, as in a virtual machine migration, so that it looks like a dead node. Measures the cost of that
+// false fence with `controller.deadNodes=fence`, until full recovery. There are three nodes with one Pod each, and ten
+// requests a second. Needs the prerequisites of `npm run cluster` and an otherwise idle machine:
 //
 //     node bin/with-node.mjs bench/standstill.ts [--runs 3] [--seconds 1.5,3] [--after 0,5]
 //
-// `--seconds`: how long the machine stands still. `--after`: the controller's `--dead-node-after`, in seconds.
+// `--seconds` is the length of the pause. `--after` is the controller's `--dead-node-after`, in seconds.
 import { setTimeout } from "node:timers/promises"
 import { run } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
@@ -17,7 +17,7 @@ import { parseBenchOptions } from "./support/arguments.ts"
 import { addWeb, onCluster } from "./support/cluster.ts"
 
 const options = parseBenchOptions({ runs: 3, seconds: [1.5, 3], after: [0, 5] })
-/** For some seconds after a start the controller does not believe reports: they may be old. */
+/** The controller ignores reports for some seconds after its start, because they may be stale. */
 const settledMs = 15_000
 /** How long the requests are watched after the machine runs again. */
 const healedMs = 15_000

@@ -1,5 +1,5 @@
-// What an actor costs: node bin/with-node.mjs bench/supervision.ts
-// Each figure is the median of several runs on this machine. Beside it, where the comparison makes sense, nact alone.
+// Measures the cost of actors: `node bin/with-node.mjs bench/supervision.ts`. Each figure is the median of several runs. Plain
+// nact is the baseline where it is comparable.
 import { dispatch, query, type Ref, spawn as spawnNact, start as startNactSystem, stop as stopNact } from "nact"
 import type { Actor } from "../supervision/actor.ts"
 import { realEnvironment } from "../supervision/real-environment.ts"
@@ -31,7 +31,7 @@ async function medianOf(run: () => Promise<number>): Promise<number> {
   return median(results)
 }
 
-/** Plain nact, without anything of ours. */
+/** Starts plain nact, without Troupe's supervision. */
 const startNact = () => startNactSystem() as Ref<unknown>
 
 const counts = { handled: 0, started: 0 }
@@ -78,7 +78,7 @@ async function withTree<T>(children: number, use: (system: System, all: ActorRef
   }
 }
 
-/** Messages a second. */
+/** Measures messages per second. */
 function rate(children: number, messages: number, to: (all: ActorRef<number>[], n: number) => ActorRef<number>) {
   return () =>
     withTree(children, async (system, all) => {
@@ -110,7 +110,7 @@ function nactRate(children: number, messages: number, toParent: boolean) {
   }
 }
 
-/** Restarts a second: every child crashes once, all at the same time. */
+/** Measures restarts per second when all children crash at once. */
 const restarts = () =>
   withTree(many, async (system, all) => {
     counts.started = 0
@@ -133,7 +133,7 @@ async function heapBytes(): Promise<number> {
   }
   return process.memoryUsage().heapUsed
 }
-/** Heap bytes of an idle actor. */
+/** Measures the heap bytes of an idle actor. */
 const memory = async () => {
   const before = await heapBytes()
   return withTree(many, async () => ((await heapBytes()) - before) / many)
@@ -228,7 +228,7 @@ const nactAsk = (share: number) => async () => {
   return quantile(sorted, share)
 }
 
-/** Milliseconds that a 10 ms timer comes late while all actors are always busy. */
+/** Measures the delay of a 10 ms timer while all actors are busy, in milliseconds. */
 const lateness = async () => {
   const system = startSystem({ name: "bench", environment: realEnvironment(), log })
   const busy: Actor<undefined, undefined, "go"> = {

@@ -2,7 +2,7 @@ import { rankCandidates } from "../../decisions/announcement/election.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { ip } from "../../test/support/announcer/facts.ts"
 
-/** For benchmarks (RFC 2544). */
+/** The address range for benchmarks (RFC 2544). */
 export const network = "198.18.0.0/15"
 
 /** Returns addresses for which node-1 is the leader and node-2 the first standby. */

@@ -1,5 +1,5 @@
-// A speaker of a node that has so many Services: gossip and packet thread as the daemon has them, Kubernetes in memory.
-// `node speaker.ts NODE ADDRESSES`; the nodes are node-1, node-2, node-3 of a lab. Ends when its input does.
+// Runs a speaker with many Services: `node speaker.ts NODE ADDRESSES`. It has the daemon's gossip and layer 2 threads, and an
+// in-memory Kubernetes API. NODE is node-1, node-2 or node-3 of a lab. It exits when standard input ends.
 import type { Layer2ThreadConfig } from "../../daemon/threads/layer2.ts"
 import type { GossipThreadConfig } from "../../daemon/threads/gossip.ts"
 import { speakerActor } from "../../actors/speaker.ts"

@@ -1,5 +1,5 @@
-// The host under test: a process whose main thread parses JSON without pause, and a responder beside it.
-// host.ts troupe|c busy|idle [path of the C responder]. Says which process the responder is in when it is started.
+// The host under test: `host.ts troupe|c busy|idle [path of the C responder]`. It runs a responder, and with `busy` its main
+// thread parses JSON continuously. It prints the responder's process ID.
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import type { Layer2Command } from "../../actors/layer2/messages.ts"
@@ -45,7 +45,7 @@ function startTroupe(): number {
   return process.pid
 }
 
-/** A list of Pods as the API server gives it, 10 MB. */
+/** Returns a Pod list response of 10 MB. */
 function listResponse(): string {
   const labels = { app: "web", "pod-template-hash": "6d4cf56db6", "topology.kubernetes.io/zone": "z1" }
   const item = (i: number) => ({
@@ -67,6 +67,6 @@ const parse = () => {
   JSON.parse(text)
   setImmediate(parse)
 }
-// The table has to be there before the first parse, which takes its time.
+// The table must arrive before the first parse blocks the main thread.
 setTimeout(() => (load === "busy" ? parse() : undefined), 1000)
 setInterval(() => {}, 1e6)

@@ -9,7 +9,7 @@ import { encode } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 export interface MessageGaps {
-  /** Milliseconds between one message and the next, of all peers. */
+  /** The gaps between consecutive messages of all peers, in milliseconds. */
   readonly gapsMs: readonly number[]
 }
 

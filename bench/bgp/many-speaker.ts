@@ -1,5 +1,5 @@
-// Troupe with many peers, a process of its own, driven by JSON lines: the BGP actor in its thread, and a main thread that
-// can be kept busy.
+// Runs Troupe with many peers in a separate process, driven by JSON lines. The BGP actor has its own thread, and a command can
+// block the main thread.
 import { createInterface } from "node:readline"
 import { startSpeaker } from "../../test/support/session/system.ts"
 import { prefixes } from "./prefixes.ts"

@@ -1,6 +1,6 @@
 const made = new Map<number, readonly string[]>()
 
-/** Host routes of 10.0.0.0/8, in ascending order of their text as the speaker gives them. */
+/** Returns host routes of 10.0.0.0/8, sorted as text like the speaker's. */
 export function prefixes(count: number): readonly string[] {
   const known = made.get(count)
   if (known !== undefined) return known

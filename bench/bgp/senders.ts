@@ -93,7 +93,7 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Ro
   const feed = (routes: number): void =>
     feeder.want({
       name: "gobgp",
-      // From another address of this machine: GoBGP takes no route whose next hop is itself or the loopback.
+      // Use another local address, because GoBGP rejects a next hop that is its own address or a loopback address.
       session: {
         myASN: asns.troupe,
         peerASN: asns.gobgp,
@@ -129,8 +129,8 @@ export function gobgpSender(link: Link, feedFrom: string, directory: string): Ro
 }
 
 /**
- * Static routes, enabled and disabled as a whole. Idle, BIRD 2.0.12 now and then leaves the last of its routes unsent for
- * up to three seconds, until something wakes its loop: so it is asked for its status all the while.
+ * Sends static routes that are enabled and disabled together. An idle BIRD 2.0.12 sometimes delays its last routes by up to
+ * three seconds, until its event loop wakes. Polling its status prevents that.
  */
 export async function birdSender(link: Link, directory: string): Promise<RouteSender> {
   const at = (file: string): string => path.join(directory, file)

@@ -11,7 +11,7 @@ export class Sink {
   readonly #server = net.createServer((socket) => this.#serve(socket))
   readonly #asn: number
   updates = 0
-  /** Of UPDATEs. */
+  /** The total size of the UPDATEs. */
   octets = 0
   updated: () => void = () => {}
 

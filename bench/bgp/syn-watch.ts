@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import type { Link } from "../../test/support/session/routers.ts"
 
-/** Unix milliseconds, with fractions, of each SYN towards port 179 on the link. */
+/** Records the time of each SYN to port 179 on the link, in fractional Unix milliseconds. */
 export class SynWatch {
   readonly #child: ChildProcess
   readonly #seenMs: number[] = []

@@ -1,12 +1,12 @@
-// Troupe as a process of its own that announces: the BGP actor in its thread, below a parent that hands it the whole set.
-// Driven by JSON lines, answers with one whenever the report has changed.
+// Runs Troupe's BGP actor in its thread in a separate process, below a parent that sends it the whole route set. It reads
+// commands as JSON lines, and prints one line for each changed report.
 import { createInterface } from "node:readline"
 import type { DesiredPeer } from "../../actors/session/messages.ts"
 import { startSpeaker } from "../../test/support/session/system.ts"
 import { prefixes } from "./prefixes.ts"
 
 export interface SenderCommand {
-  /** Absent: no peer at all. */
+  /** Omit to remove the peer. */
   readonly peer?: Pick<DesiredPeer["session"], "address" | "port" | "myASN" | "peerASN">
   readonly routes: number
 }

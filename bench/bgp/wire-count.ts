@@ -2,13 +2,13 @@ import { readFileSync } from "node:fs"
 import { takeFrames } from "../../protocols/bgp/framing.ts"
 import { messageType } from "../../protocols/bgp/iana.ts"
 
-/** UPDATEs of one direction, by what they do. */
+/** Counts of the UPDATEs in one direction, by type. */
 export interface WireCount {
   readonly announcing: { readonly messages: number; readonly bytes: number }
   readonly withdrawing: { readonly messages: number; readonly bytes: number }
 }
 
-/** Reads what `tcpdump -w` has written on an Ethernet device: one direction of TCP, each connection put in order. */
+/** Counts the UPDATEs in a `tcpdump -w` capture of one TCP direction on Ethernet. Each connection is reassembled. */
 export function countUpdates(file: string): WireCount {
   const count = { announcing: { messages: 0, bytes: 0 }, withdrawing: { messages: 0, bytes: 0 } }
   for (const stream of streamsIn(readFileSync(file))) {

@@ -3,7 +3,7 @@ import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { cgroup } from "../../dev-cluster/node.ts"
 
-/** With `fence`, a cluster has dealt with a lost node within this time, also if etcd must elect a leader. */
+/** With `fence`, a cluster handles a lost node within this time, even if etcd must elect a leader. */
 const slotMs = 4_000
 /** Each weight is given in two units: autogroups and cgroup v2 take a nice value, and cgroup v1 takes shares. */
 const weights = { usual: { nice: 0, shares: 1024 }, highest: { nice: -20, shares: 88_761 } }
@@ -12,11 +12,11 @@ type Weight = typeof weights.usual
 let lastSlot: Promise<unknown> = Promise.resolve()
 
 /**
- * Real nodes have processors of their own. Here all clusters share a few processors, and killing a node takes CPU time too.
- * So clusters lose their nodes in turn. During a cluster's turn, the scheduler prefers its living nodes and its control plane.
- * Inside a node no weight changes: Troupe gets no advantage over kubelet or kube-proxy.
+ * Loses a node while no other cluster does. Real nodes have their own processors, but here all clusters share a few, and
+ * killing a node takes CPU time too. During a cluster's time slot, the scheduler prefers its surviving nodes and its control
+ * plane. Weights inside a node do not change, so Troupe gets no advantage over kubelet or kube-proxy.
  *
- * Gives the time at which `loseNode` was called.
+ * Returns the time at which `loseNode` was called.
  */
 export function loseExclusively(
   cluster: DevCluster,

@@ -21,25 +21,25 @@ export interface NodeLoss {
 /** The result of one run for one Service address. Times count from the moment when the node was lost. */
 export interface NodeLossResult {
   readonly requests: number
-  /** When each request that failed was sent, in order. */
+  /** The send times of the failed requests, in order. */
   readonly failedMs: readonly number[]
   /** The part of `failedMs` whose requests reused the source port of an earlier failed request. */
   readonly reusedPortMs: readonly number[]
-  /** When the API server said that the node's Pod is not ready. Infinite: not within the measurement. */
+  /** When the API server reported the node's Pod as not ready. Infinity if that did not happen during the measurement. */
   readonly notReadyMs: number
 }
 
-/** For some seconds after a start the controller does not believe reports: they may be old. */
+/** The controller ignores reports for some seconds after its start, because they may be stale. */
 const settledMs = 15_000
-/** A request is given up after two seconds. */
+/** A request times out after two seconds. */
 const lastAnswerMs = 2_500
 
 const setLink = ({ layout }: DevCluster, node: string, is: "up" | "down") =>
   run("ip", ["-n", layout.switch.namespace, "link", "set", node, is])
 
 /**
- * Lets the cluster settle, and then takes a node away while a client asks each address. Gives one outcome for each address. The
- * node stays away. `choose` is called after the cluster has settled, because an address can move until then.
+ * Waits for the cluster to settle, then fails a node while a client sends requests to each address. Returns one result per
+ * address, and leaves the node down. `choose` is called after the wait, because an address can move until then.
  */
 export async function lose(
   cluster: DevCluster,
@@ -68,7 +68,7 @@ export async function lose(
   }
 }
 
-/** Brings the node back, and waits until the cluster is as before. The Pods of all nodes must be behind `ip`. */
+/** Restores the node and waits until the cluster has recovered. The Pods of all nodes must be behind `ip`. */
 export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip: string): Promise<void> {
   await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
   await speakersReady(cluster)
@@ -76,7 +76,7 @@ export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip
   await waitForAllBackends(cluster, ip)
 }
 
-/** A node remembers for two minutes to which Pod a connection went. A run must not meet what is left of the last one. */
+/** Flushes conntrack entries, which last two minutes and would otherwise affect the next run. */
 async function forgetConnections({ layout }: DevCluster, ip: string): Promise<void> {
   for (const { namespace } of layout.nodes)
     await run("ip", ["netns", "exec", namespace, "conntrack", "--delete", "--orig-dst", ip])
@@ -117,8 +117,8 @@ function failures(all: readonly RequestResult[], fromMs: number, seconds: number
 }
 
 /**
- * Waits until each kube-proxy knows a new Service. After a minute without a link, a kube-proxy can take another minute until it
- * asks the API server again. Until then it would not hear that the next node is dead.
+ * Waits until each kube-proxy has synced a new Service. After a minute without a link, a kube-proxy can take another minute to
+ * reconnect to the API server. Until then it would miss the next node failure.
  */
 async function proxiesFollow(cluster: DevCluster): Promise<void> {
   await cluster.kubectl(["expose", "deployment", "hello", "--name=new", "--port=80"])

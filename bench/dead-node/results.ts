@@ -9,7 +9,7 @@ const lastSeconds = ({ failedMs }: NodeLossResult): number => seconds(failedMs.a
 export class Results {
   readonly #byCase = new Map<string, readonly NodeLossResult[]>()
 
-  /** Also prints a line. */
+  /** Records a result and prints it. */
   add(name: string, outcome: NodeLossResult): void {
     this.#byCase.set(name, [...(this.#byCase.get(name) ?? []), outcome])
     const { requests, failedMs, reusedPortMs, notReadyMs } = outcome

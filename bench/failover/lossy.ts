@@ -13,7 +13,7 @@ export interface Losses {
   readonly lost: number
 }
 
-/** Every node loses that share of the heartbeat, ARP and NDP frames that reach it, until `stop`. */
+/** Drops `percent` of the heartbeat, ARP and NDP frames at every node, until `stop` is called. */
 export async function lossyNodes(lab: Lab, percent: number): Promise<{ stop(): Promise<Losses> }> {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-lossy-"))
   const binary = path.join(directory, "lossy")

@@ -67,8 +67,8 @@ async function readyControllers(cluster: DevCluster): Promise<string[]> {
 }
 
 /**
- * Waits until all controllers and nodes are ready. Otherwise the next disturbance would prove nothing: only a controller fences,
- * and only a node that Kubernetes calls ready. After a minute without an API server, Kubernetes can call all nodes not ready.
+ * Waits until all controllers and nodes are ready. Otherwise the next disturbance would prove nothing, because only a running
+ * controller fences, and only Ready nodes. After a minute without an API server, Kubernetes can mark all nodes NotReady.
  */
 export async function waitForRecovery(cluster: DevCluster): Promise<void> {
   const isReady = async () =>
@@ -77,15 +77,15 @@ export async function waitForRecovery(cluster: DevCluster): Promise<void> {
   await until("all controllers and nodes to be ready", startMs, isReady, 2_000)
 }
 
-/** The network namespace goes on answering, as the kernel of a real node would. */
+/** Stops all processes of a node. Its network namespace keeps responding, like the kernel of a real node. */
 export async function stopProcesses(cluster: DevCluster, node: string, seconds: number): Promise<void> {
-  // -1: all but the first process and this shell.
+  // PID -1 means all processes except init and this shell.
   const script = `kill -s STOP -- -1; sleep ${seconds}; kill -s CONT -- -1`
   const { code, error } = await cluster.inNode(node, "sh", ["-c", script])
   if (code !== 0) throw new Error(`the processes of ${node} cannot be stopped: ${error}`)
 }
 
-/** The switch loses that share of all frames between the hosts. */
+/** Makes the switch drop `percent` of all frames between the hosts. */
 export async function loseFrames(cluster: DevCluster, percent: number): Promise<void> {
   const rules =
     percent === 0

@@ -4,7 +4,7 @@ import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { withParentDeathSignal } from "../../dev-cluster/process.ts"
 
 /**
- * Gives a function that counts how often a Pod was stored with Troupe's reason for a dead node. The count comes from etcd,
+ * Returns a function that counts how often a Pod was stored with Troupe's reason for a dead node. The count comes from etcd,
  * because an Event can be lost when a controller is killed or the API server restarts.
  */
 export function watchFencedPods({ layout, processes }: DevCluster): () => number {

@@ -1,10 +1,9 @@
-// A ring of real processes in the network namespace it is started in: `node ring.ts KIND SIZE SECONDS [BINARY]`, KIND ours or
-// memberlist. Waits until all know all and all is quiet, then prints as JSON what crossed the loopback interface and how
-// much CPU the nodes took.
+// Runs a ring of real processes in the current network namespace: `node ring.ts KIND SIZE SECONDS [BINARY]`, where KIND is
+// `ours` or `memberlist`. After the ring has converged, it prints the loopback traffic and the nodes' CPU time as JSON.
 import { readdirSync, readFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { metallbKey } from "../../protocols/memberlist/encryption.ts"
-import { endAll, type Peer, startOurs, startReal, until } from "../../test/support/gossip/processes.ts"
+import { endAll, type Peer, startTroupe, startMemberlist, until } from "../../test/support/gossip/processes.ts"
 
 export interface RingMeasurement {
   readonly bytes: number
@@ -21,9 +20,9 @@ const quietSeconds = 20
 async function start(i: number): Promise<Peer> {
   const [name, address] = [`node-${i}`, `127.0.${i >> 8}.${(i & 255) + 1}`]
   if (kind === "ours")
-    return startOurs({ name, bindAddress: address, bindPort: port, profile: "lan", secretKey: secret })
+    return startTroupe({ name, bindAddress: address, bindPort: port, profile: "lan", secretKey: secret })
   const key = Buffer.from(metallbKey(Buffer.from(secret))).toString("hex")
-  return startReal(binary, name, address, ["-port", `${port}`, "-key", key])
+  return startMemberlist(binary, name, address, ["-port", `${port}`, "-key", key])
 }
 
 function loopback(): Pick<RingMeasurement, "bytes" | "packets"> {

@@ -8,13 +8,13 @@ import type { Environment } from "../../supervision/environment.ts"
 import type { RingMeasurement } from "./ring.ts"
 
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
-/** What a loopback interface counts besides the payload: Ethernet, IP and UDP headers. */
+/** The Ethernet, IP and UDP headers, which a loopback interface counts in addition to the payload. */
 const udpHeaderBytes = 42
-/** A TCP connection costs about so many packets besides those with data, each with so many bytes of headers. */
+/** The approximate number of packets without data in a TCP connection, and the header size of each. */
 const tcpPackets = 8
 const tcpHeaderBytes = 66
 
-/** A ring on the simulated clock; the CPU time is of this process, so the simulator's share is in it. */
+/** Measures a ring on virtual time. The CPU time is that of this process, so it includes the simulator. */
 export async function simulatedRing(size: number, seconds: number): Promise<RingMeasurement> {
   const sim = simulate(1)
   let [bytes, packets] = [0, 0]

@@ -19,7 +19,7 @@ const endMs = performance.now() + Math.min(60, Number(secondsText)) * 1000
 const lasts = (): boolean => performance.now() < endMs
 const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms))
 
-/** So many connections at a time, each replaced when it is closed, after a moment. */
+/** Keeps `count` connections open, and replaces each closed one after a short delay. */
 async function connections(count: number, use: (socket: net.Socket) => void, open = plain): Promise<void> {
   const one = async () => {
     while (lasts()) {
@@ -47,7 +47,7 @@ async function datagrams(perSecond: number, packets: readonly Uint8Array[]): Pro
   socket.close()
 }
 
-/** "The address is at my MAC", 2,000 times a second, each time another MAC. */
+/** Sends 2,000 ARP claims for the address per second, each with a different MAC. */
 async function forgedClaims(text: string): Promise<void> {
   const claimed = parseIp(text)
   const packets = packetPort(createRawLoop())
@@ -62,7 +62,7 @@ async function forgedClaims(text: string): Promise<void> {
       opened.value.send(unsolicitedFrame(Uint8Array.of(2, 0, 0, 9, (i >> 8) & 255, i & 255), claimed))
 }
 
-/** "Encrypted frame of so many octets", and all but the last of them. */
+/** Returns an encrypted stream frame of the given size without its last octet. */
 function unfinishedFrame(bytes: number): Buffer {
   const frame = Buffer.alloc(5 + bytes - 1)
   frame[0] = 10

@@ -41,7 +41,7 @@ export async function onClusters(
 export const onCluster = (name: string, work: (cluster: DevCluster) => Promise<void>): Promise<boolean> =>
   onClusters({ names: [name] }, (clusters) => Promise.all(clusters.map(work)))
 
-/** A Service with a Pod on each node; gives its IPv4 address when all of them have answered. Troupe must be installed. */
+/** Adds a Service with a Pod on each node. Returns its IPv4 address once all Pods have responded. Troupe must be installed. */
 export async function addWeb(cluster: DevCluster): Promise<string> {
   await cluster.apply([application(cluster.layout.nodes.length)])
   await configure(cluster)

@@ -59,7 +59,7 @@ export class MemoryClusterApi implements ClusterApi {
   readonly #latestSilentNodes = new Map<string, ReceivedSilentNodeReport>()
   /** The desired Pod readiness, by node. */
   readonly podReadiness = new Map<string, "not-ready" | "as-they-are">()
-  /** By node: when its kubelet renewed its Lease. */
+  /** The time at which each node's kubelet renewed its Lease. */
   readonly kubeletLeases = new Map<string, string>()
   /** Can override the outcome of a write, or delay it. Returning undefined lets it proceed. */
   beforeWrite: (write: ServiceStatusWrite) => WriteOutcome | undefined | Promise<WriteOutcome | undefined> = () =>
@@ -73,7 +73,7 @@ export class MemoryClusterApi implements ClusterApi {
   #resourceVersion = 1
   #connected = true
 
-  /** Creates it, or changes it in place: `uid` and status of an existing one stay unless given. */
+  /** Creates or updates a Service. An existing one keeps its `uid` and status unless they are set. */
   putService(service: ServiceFacts): void {
     const existing = this.services.get(service.key)
     const ingress = existing && service.ingress.length === 0 ? existing.ingress : service.ingress
@@ -114,7 +114,7 @@ export class MemoryClusterApi implements ClusterApi {
     this.#changed("speaker-pods")
   }
 
-  /** No event comes through and no write gets through until `connect`. */
+  /** Blocks all events and writes until `connect` is called. */
   disconnect(reason: string): void {
     this.#connected = false
     for (const { handlers } of this.#watchers) handlers.connection?.(false, reason)

@@ -11,7 +11,7 @@ const isList = (spec: readonly string[] | IPAddressPoolSpec): spec is readonly s
 export const poolFactsOf = (specs: PoolSpecs) =>
   Object.entries(specs).map(([name, spec]) => poolNamed(name, isList(spec) ? { addresses: spec } : spec))
 
-/** Pools by name, through the compiler. */
+/** Compiles the specs, and returns the pools by name. */
 export function poolsOf(specs: PoolSpecs): ReadonlyMap<string, Pool> {
   const result = compile({ ...nothing, pools: poolFactsOf(specs) })
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))

@@ -19,11 +19,11 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
   const read = (file: string, filter: string): string =>
     spawnSync("tcpdump", ["-n", "-r", file, ...filter.split(" ")], { encoding: "utf8" }).stdout
 
-  /** Captures until tcpdump finds what there should be, then ends it as Ctrl-C does. */
+  /** Captures until tcpdump finds the expected packets, then interrupts the capture like Ctrl-C. */
   const capture = async (name: string, isThere: (file: string) => boolean, act: () => Promise<unknown>) => {
     const file = `${lab.layout.directory}/${name}.pcapng`
     const running = troupe(["capture", name, "--lab", lab.layout.name, "-w", file])
-    // Gossip never rests: the first packets come behind the head of the file.
+    // Gossip is continuous, so packets soon follow the file header.
     await until("the capture to begin", 60_000, async () => fs.existsSync(file) && fs.statSync(file).size > 28)
     await act()
     await until(`what concerns ${name}`, 30_000, async () => isThere(file))
@@ -61,7 +61,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     )
 })
 
-/** Each packet: the name of its interface; of ARP the operation and the address that it is about. */
+/** Returns each packet's interface, and for ARP its operation and address. */
 function readByTshark(file: string): readonly { readonly from: string; readonly arp: string }[] {
   const fields = ["frame.interface_name", "arp.opcode", "arp.src.proto_ipv4", "arp.dst.proto_ipv4"]
   const { stdout } = spawnSync("tshark", ["-r", file, "-T", "fields", ...fields.flatMap((one) => ["-e", one])], {

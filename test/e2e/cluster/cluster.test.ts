@@ -25,7 +25,7 @@ import {
   troupeIn,
 } from "../../../dev-cluster/troupe.ts"
 
-// One cluster for all tests, in this order: each begins with what the one before has left.
+// All tests share one cluster and run in order. Each depends on the state that the previous one left.
 
 const missing = await clusterMissing()
 const withCluster = requires(frrSidecar, "prometheus", kubernetesBuild, frrK8sBuild, () => missing)
@@ -40,7 +40,7 @@ function test(name: string, minutes: number, body: (t: ExecutionContext) => Prom
   })
 }
 
-/** Asks the addresses while the work is done, and gives what came of the requests. */
+/** Sends requests to the addresses during `work`, and returns their results. */
 async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly SteadyClient[]> {
   const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
   try {
@@ -134,8 +134,8 @@ test("replacing all speakers loses no request", 4, async (t) => {
   for (const client of clients) t.deepEqual(client.failed(), [])
 })
 
-/** Another program speaks BGP from now on, node by node, then the speakers do again. */
-async function thereAndBack(t: ExecutionContext, ...values: readonly [string, string]): Promise<void> {
+/** Switches to another BGP backend node by node, and then back to native BGP. */
+async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [string, string]): Promise<void> {
   const names = cluster.layout.nodes.map(({ name }) => name)
   for (const value of values) {
     const [client] = await underLoad([shop.ipv4], async () => {
@@ -145,19 +145,19 @@ async function thereAndBack(t: ExecutionContext, ...values: readonly [string, st
     })
     t.log(`${value}: ${client?.summary()}`)
     t.deepEqual(client?.failed(), [])
-    // FRR tells frr-k8s its routes every 30 seconds.
+    // FRR reports its routes to frr-k8s every 30 seconds.
     await until("a session with all its routes", 60_000, () => succeeds(troupeIn(cluster, "status", "bgp")))
   }
 }
 
 test("switching BGP to an FRR sidecar and back loses no request", 5, (t) =>
-  thereAndBack(t, "speaker.frr.enabled=true", "speaker.frr.enabled=false"),
+  switchBackendAndBack(t, "speaker.frr.enabled=true", "speaker.frr.enabled=false"),
 )
 
 test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
   await installFrrK8s(cluster)
   const namespace = `frrk8s.namespace=${frrK8sNamespace}`
-  await thereAndBack(t, `frrk8s.external=true,${namespace}`, "frrk8s.external=false")
+  await switchBackendAndBack(t, `frrk8s.external=true,${namespace}`, "frrk8s.external=false")
   const configurations = ["get", "frrconfigurations", "--all-namespaces", "--output=name"]
   await until("frr-k8s to forget the router", 30_000, async () => (await cluster.kubectl(configurations)) === "")
   t.pass()
@@ -204,7 +204,7 @@ test("metrics require authorization by the API server, and Prometheus evaluates 
       if (series === 0) silent.push(expr)
     }
   }
-  // Nobody has asked for BFD or drained a node; whether a node took over, or a frame was dropped, is chance.
+  // These series may be absent: the test uses neither BFD nor drains, and take-overs and dropped frames are random.
   const mayBeSilent = /metallb_bfd_session_up|troupe_draining|troupe_layer2_(takeovers|frames_dropped)_total/
   t.deepEqual(
     silent.filter((expr) => !mayBeSilent.test(expr)),

@@ -26,19 +26,19 @@ function command(...args: readonly string[]) {
   const ended = new Promise<number | null>((resolve) => child.once("close", resolve))
   const waitForOutput = (text: string) =>
     until(`"${text}"`, 120_000, async () => output.includes(text) || child.exitCode !== null)
-  return { child, ended, says: waitForOutput, output: () => output }
+  return { child, ended, waitForOutput, output: () => output }
 }
 
 test("interrupting a starting cluster cleans up, and the next start cleans up after a killed one", async (t) => {
   t.timeout(300_000)
   const killed = command("--name", name, "--nodes", "1")
-  await killed.says("created the switch")
+  await killed.waitForOutput("created the switch")
   killed.child.kill("SIGKILL")
   await killed.ended
   t.not(leftovers(name).length, 0, "something was left")
 
   const next = command("--name", name, "--nodes", "1")
-  await next.says("the API server answers")
+  await next.waitForOutput("the API server answers")
   const second = command("--name", name)
   t.is(await second.ended, 1)
   t.regex(second.output(), /^cluster: a lab named \S+ is already running/)

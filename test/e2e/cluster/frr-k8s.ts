@@ -16,7 +16,7 @@ bgpd_options="-P 0 -p 0"
 bfdd_options="-P 0"
 `
 
-/** frr-k8s on every node, with its own programs from the machine's cache, beside FRR. Ready when it is. */
+/** Installs frr-k8s and FRR on every node from the machine's cache, and waits until they are ready. */
 export async function installFrrK8s(cluster: Administrator): Promise<void> {
   const programs = await frrK8sPrograms.directory()
   await cluster.kubectl(["apply", "--server-side", "--filename", path.join(programs, "definitions")])

@@ -17,13 +17,13 @@ export interface Rule {
 }
 
 export interface Prometheus {
-  /** How many series answer the query; throws with Prometheus' words when it cannot be evaluated. */
+  /** Returns the number of series that match the query. Throws Prometheus' error if it cannot be evaluated. */
   series(query: string): Promise<number>
   rules(): Promise<readonly Rule[]>
   stop(): Promise<void>
 }
 
-/** Prometheus beside the control plane. It reads the metrics of all Pods of Troupe by HTTPS, with this token. */
+/** Starts Prometheus on the control plane host. It scrapes all of Troupe's Pods over HTTPS with `token`. */
 export async function startPrometheus(cluster: DevCluster, token: string): Promise<Prometheus> {
   const directory = `${cluster.layout.directory}/prometheus`
   fs.mkdirSync(directory)

@@ -7,7 +7,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 /** A Service that is broken by its configuration. Services that must get an address first have names that sort first. */
 export interface BrokenService {
   readonly cause: Cause
-  /** The first line behind the name; `ADDRESS` stands for its address. */
+  /** The expected first line after the name. `ADDRESS` is a placeholder for the Service's address. */
   readonly line: string
   readonly objects: readonly KubeObject[]
 }

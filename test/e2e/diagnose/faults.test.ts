@@ -13,7 +13,7 @@ import { injectedFaults, rule } from "./injected-faults.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
 
 const test = labTest("bird", "birdc", "nft")
-/** `FAULTS=proxy_arp npm test -- …` tries the faults with that in their name. */
+/** `FAULTS=proxy_arp npm test -- …` runs only the faults whose name contains the value. */
 const only = process.env["FAULTS"]
 
 test("diagnose names each injected fault", async (t) => {
@@ -50,7 +50,7 @@ async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
     })
 }
 
-/** All of them at once: each has its own reason, and none hides another. */
+/** Diagnoses all broken Services at once. Each must get its own cause. */
 async function sideBySide(t: ExecutionContext, lab: Lab): Promise<void> {
   const broken = brokenServices(lab.layout)
   for (const { objects } of Object.values(broken)) for (const object of objects) await lab.kube.apply(object)
@@ -85,7 +85,7 @@ async function oneByOne(
   const faults = Object.entries(injectedFaults({ lab, web, leader, other }))
   for (const [fault, injected] of faults.filter(([fault]) => only === undefined || fault.includes(only))) {
     const { service, cause, line, from, inject, repair } = injected
-    // The last faults end the programs that would notice anything.
+    // The last faults stop the daemons that would detect anything.
     if (repair === undefined && service === "late")
       t.regex(await withoutReply(), /^default\/unheard does not answer at [\d.]+: the ARP replies of node-\d are /)
     const began = performance.now()

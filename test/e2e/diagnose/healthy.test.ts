@@ -74,7 +74,7 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
   }
 })
 
-/** The segment, without its hosts and the pool that is there. */
+/** The segment's addresses, except for its hosts and the existing pool. */
 const wide = ["192.0.2.20-192.0.2.99", "192.0.2.101-192.0.2.199", "192.0.2.220-192.0.2.250"]
 
 async function isQuiet(
@@ -131,7 +131,7 @@ async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
   t.is(status.code, 2)
 }
 
-/** Two that share an address, and one whose traffic stays on the node. */
+/** Returns two Services that share an address, and one with the traffic policy Local. */
 function otherShapes(): readonly KubeObject[] {
   const sharing = (name: string, protocol: "TCP" | "UDP"): KubeObject => {
     const one = service(name)
@@ -147,7 +147,7 @@ function otherShapes(): readonly KubeObject[] {
   ]
 }
 
-/** Diagnoses through port forwarding, without and with the right to it. */
+/** Diagnoses through port forwarding, without and with permission for it. */
 async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
   const gateway = await podGateway(lab.kube.url, "a-token")
   const kubeconfigFile = `${temporaryDirectory()}/kubeconfig`

@@ -6,16 +6,16 @@ import { routerAs } from "../../../lab/layout.ts"
 import { service, systemNamespace } from "../../../lab/objects.ts"
 import { run } from "../../../lab/run.ts"
 
-/** Faults that concern a whole lab: one after the other, each mended before the next. */
+/** A fault that affects the whole lab. Each one is repaired before the next is injected. */
 export interface InjectedFault {
   readonly service: "web" | "shop" | "late"
   readonly cause: Cause
-  /** The first line behind the name. */
+  /** The expected first line after the name. */
   readonly line: RegExp
-  /** A client's address to ask with. */
+  /** The client address to pass as `--from`. */
   readonly from?: string
   readonly inject: () => Promise<void>
-  /** Absent: what comes after it does not need it mended. */
+  /** Omitted if later faults do not need the repair. */
   readonly repair?: () => Promise<void>
 }
 
@@ -23,7 +23,7 @@ interface Where {
   readonly lab: Lab
   /** The address that is announced by layer 2. */
   readonly web: string
-  /** Who announces `web`, and another node. */
+  /** The node that announces `web`, and another node. */
   readonly leader: Host
   readonly other: Host
 }
@@ -58,8 +58,8 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
   const birdc = (...words: readonly string[]) =>
     run("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, ...words]).then(() => undefined)
   const protocols = nodes.map(({ name }) => name.replace("-", ""))
-  /** After an error BIRD takes no connection for a minute. */
-  const afresh = async () => {
+  /** After an error, BIRD accepts no connection for a minute. */
+  const restartSession = async () => {
     for (const name of protocols) await birdc("restart", name)
   }
   const reconfigured = async (change: (text: string) => string): Promise<void> => {
@@ -67,7 +67,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
     fs.writeFileSync(file, change(fs.readFileSync(file, "utf8")))
     await birdc("configure")
   }
-  /** Null takes a field away. */
+  /** Applies a merge patch, in which null removes a field. */
   const patch = async (path: string, change: object): Promise<void> => {
     const answer = await fetch(`${lab.kube.url}${path}`, {
       method: "PATCH",
@@ -219,7 +219,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       inject: peer({ peerASN: 64999 }),
       repair: async () => {
         await peer({ peerASN: routerAs })()
-        await afresh()
+        await restartSession()
       },
     },
     "a password that the router does not have": {
@@ -229,7 +229,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       inject: peer({ password: "secret" }),
       repair: async () => {
         await peer({ password: null })()
-        await afresh()
+        await restartSession()
       },
     },
     "another password than the router's": {
@@ -243,7 +243,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       repair: async () => {
         await reconfigured((text) => text.replaceAll('  password "theirs";\n', ""))
         await peer({ password: null })()
-        await afresh()
+        await restartSession()
       },
     },
     "a firewall before port 179": {
@@ -252,13 +252,13 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because a firewall blocks TCP port 179/,
       inject: async () => {
         await rule(router, "inet", "input", "tcp dport 179 drop").inject()
-        // Another hold time makes a new session.
+        // Changing the hold time restarts the session.
         await peer({ holdTime: "60s" })()
       },
       repair: async () => {
         await rule(router, "inet", "input", "").repair()
         await peer({ holdTime: null })()
-        await afresh()
+        await restartSession()
       },
     },
     "nodes that are excluded by label": {

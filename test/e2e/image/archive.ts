@@ -13,7 +13,7 @@ interface Manifest {
   readonly layers: readonly Descriptor[]
 }
 
-/** The layers of one platform, laid one over the other in `root`, by another reader of the formats than their writer. */
+/** Unpacks the layers of one platform into `root`, with tools that are independent of the image's writer. */
 export function unpack(archive: string, architecture: string, root: string): void {
   const layout = fs.mkdtempSync(`${root}.layout-`)
   try {

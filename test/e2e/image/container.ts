@@ -5,11 +5,11 @@ import path from "node:path"
 export interface Container {
   readonly root: string
   readonly args: readonly string[]
-  /** What a Pod's `capabilities.add` allows; all else is dropped. */
+  /** The Pod's `capabilities.add`. All other capabilities are dropped. */
   readonly allowed?: readonly string[]
-  /** One more of the environment: `NAME=value`. */
+  /** An additional environment variable: `NAME=value`. */
   readonly variable?: string
-  /** A file of this machine that the container sees at a path of its own. */
+  /** A host file to mount in the container. */
   readonly mount?: { readonly from: string; readonly at: string }
 }
 
@@ -34,7 +34,7 @@ export function runContainer({ root, args, allowed = [], variable, mount }: Cont
       env: ["PATH=/bin:/", ...(variable === undefined ? [] : [variable])],
       cwd: "/",
       noNewPrivileges: true,
-      // As containerd sets them for a user who is not root: without a capability of the file, none is left after exec.
+      // As containerd sets them for a non-root user: without file capabilities, none remains after exec.
       capabilities: { bounding: capabilities, permitted: capabilities, effective: capabilities },
     },
     root: { path: root, readonly: true },

@@ -110,7 +110,7 @@ live("a thread opens packet sockets as uid 65534 only if the Pod allows NET_RAW"
       root: roots.amd64,
       args: ["/bin/node", "/app/issue-process.mjs"],
       allowed,
-      // Beside the libraries of the image. The root is read-only, so the file that is covered must be there.
+      // Mount it next to the image's libraries. The root is read-only, so the mount point must exist.
       mount: { from: program, at: "/app/issue-process.mjs" },
     })
   t.deepEqual(run("NET_RAW"), { code: 0, output: "opened\n" })

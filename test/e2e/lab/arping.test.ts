@@ -17,7 +17,7 @@ test("arping gets exactly one MAC for each address; after kill -9 of the leader'
     for (const name of ["web", "mail", "files"]) {
       const ip = await actions.addService(lab, name)
       const leader = await actions.arpAnswerer(lab, ip)
-      // Three broadcasts, one answer each, all from one node.
+      // Each of three broadcasts gets one reply, all from the same node.
       t.deepEqual(await arping(lab, ip, 3), [leader, leader, leader], ip)
       leaders.set(ip, leader)
     }
@@ -37,7 +37,7 @@ test("arping gets exactly one MAC for each address; after kill -9 of the leader'
   }
 })
 
-/** Which node gave each answer to that many broadcast requests. */
+/** Sends `count` broadcast requests, and returns the node of each reply. */
 async function arping(lab: Lab, ip: string, count: number): Promise<string[]> {
   const command = [
     "netns",

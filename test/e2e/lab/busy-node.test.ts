@@ -10,7 +10,7 @@ import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("taskset")
 
-/** Nanoseconds on a processor so far, of all threads at real-time priority. */
+/** Returns the total CPU time of all real-time threads, in nanoseconds. */
 function realTimeNs(pids: readonly (number | undefined)[]): number {
   let sum = 0
   for (const pid of pids) {
@@ -25,7 +25,7 @@ function realTimeNs(pids: readonly (number | undefined)[]): number {
 }
 
 test("three speakers and two busy programs share one CPU without starvation", async (t) => {
-  // Everything that this process starts from now on stays there as well.
+  // Child processes inherit the CPU affinity.
   execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", "0", `${process.pid}`], { stdio: "ignore" })
   const hogs: ChildProcess[] = []
   const lab = await startLab(layout(`busy-${process.pid}`, 3), { report: () => undefined })
@@ -39,7 +39,7 @@ test("three speakers and two busy programs share one CPU without starvation", as
     const pids = lab.layout.nodes.map(({ name }) => lab.processes.pid(name))
     const [fromNs, fromMs] = [realTimeNs(pids), performance.now()]
     let maxMs = 0
-    // Addresses come and go, so that there is something to announce and garbage to collect.
+    // Address churn causes announcements and garbage collection.
     for (let round = 0; performance.now() < fromMs + 15_000; round++) {
       await lab.kube.apply(service(`other-${round % 15}`))
       const startedMs = performance.now()

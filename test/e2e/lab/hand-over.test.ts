@@ -21,7 +21,7 @@ test("no new request is lost under load when the leader is drained and its succe
     const others = lab.layout.nodes.map(({ name }) => name).filter((name) => name !== leader)
     if (lab.hasRouter) await routedVia(lab, routed, [leader, ...others])
     const statusOf = (node: string) => requestDrain(debugSocket(lab.layout, node), "status", false)
-    // The client's kernel is made to ask by ARP all the time. A machine that is busy may be slow: late is not failed.
+    // The client's kernel is forced to resolve the address continuously. On a busy machine, a late response is not a failure.
     const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
     await until("the first answer", 30_000, async () => requests.isAnswered())
     await setTimeout(500)

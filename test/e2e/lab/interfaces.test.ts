@@ -17,7 +17,7 @@ const metallb = process.env["TROUPE_TEST_METALLB"]
 
 const segments = ["eth0", "eth1"] as const
 type Segment = (typeof segments)[number]
-/** Where each node announces, by its advertisement. */
+/** The segments on which each node announces, according to its advertisement. */
 const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
   "node-1": ["eth0", "eth1"],
   "node-2": ["eth0"],
@@ -45,7 +45,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
     const ips = await Promise.all(["a", "b", "c", "d", "e", "f"].map((name) => actions.addService(lab, name)))
     const macs = await macsOn(lab)
 
-    /** Until each address is answered as the advertisement of its leader says, three times in a row. */
+    /** Waits until each address is answered according to its leader's advertisement, three times in a row. */
     const settled = (when: string, isDue: (leaders: string) => boolean) => {
       let seen = ""
       let times = 0
@@ -89,16 +89,16 @@ test(`after a take-over, the address is answered only on the interfaces of its a
   }
 })
 
-/** The speakers that the elections of that node count with. */
+/** Returns the speakers that take part in the node's elections. */
 async function ringOf({ layout }: Lab, node: string): Promise<readonly string[]> {
   const status = await fetchSpeakerStatus(debugSocket(layout, node)).catch(() => undefined)
   return !status || typeof status.gossip === "string" ? [] : status.gossip.speakers
 }
 
-/** Which interface which node answers on. */
+/** The nodes that reply, and their segments. */
 type Answers = readonly { readonly node: string; readonly segment: Segment }[]
 
-/** Undefined: nobody answers, several do, or one answers on other interfaces than its advertisement names. */
+/** Returns undefined if no node or several nodes reply, or if one replies on interfaces that its advertisement does not name. */
 function leaderBy(answers: Answers): string | undefined {
   const [leader] = new Set(answers.map(({ node }) => node))
   const due = announcesOn[leader ?? ""]?.map((segment) => `${leader} ${segment}`).join()
@@ -115,7 +115,7 @@ async function answersFor({ layout }: Lab, ip: string, macs: ReadonlyMap<string,
   return (await Promise.all(probes)).flat()
 }
 
-/** `eth1` in the client and in each node. */
+/** Adds `eth1` to the client and to each node. */
 async function addSecondSegment({ layout }: Lab): Promise<void> {
   const { namespace } = layout.switch
   await ipBatch(namespace, ["link add lan2 type bridge stp_state 0", "link set lan2 up"])

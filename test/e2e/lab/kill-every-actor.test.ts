@@ -28,13 +28,13 @@ test("killing any actor or thread leaves every address where it was and traffic 
     let killed = 0
     for (const process of ["controller", leader, other]) {
       for (const path of await paths(lab, process)) {
-        // One that went down with its parent is back soon; a path that does not come back fails the test.
+        // An actor that stopped with its parent restarts soon. The test fails if one does not.
         await until(`${path} of ${process} to be there`, 15_000, () => kill(lab, process, path))
         killed++
         const what = `after ${path} of ${process} was killed`
         t.is(await actions.addressOf(lab, "web"), web, what)
         t.is(await actions.addressOf(lab, "shop"), shop, what)
-        // While the leader's own thread is away a standby may answer; the address goes back as soon as it can.
+        // A standby may answer while the leader's thread is down. The address returns afterwards.
         t.is(await actions.answersAgain(lab, web, leader), leader, what)
         for (const prefix of prefixes) await actions.routedVia(lab, prefix, names, 20_000)
         // Graceful restart: the router keeps the routes of a session that comes back.
@@ -45,7 +45,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
     t.log(`${killed} actors and threads were killed, one after the other`)
     t.true(killed > 25)
     t.true(atRouter().restarts >= 4, "session and thread, on two nodes")
-    // And it still works: a Service that comes now gets the next address, and none that is taken.
+    // Allocation still works: a new Service gets the next free address.
     const late = await actions.addService(lab, "late")
     t.is(late, "192.0.2.201")
     t.regex(await actions.answered(lab, late), /answers at/)

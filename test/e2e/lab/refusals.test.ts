@@ -7,7 +7,7 @@ import { until } from "../../../lab/wait.ts"
 const name = `refuse${process.pid}`
 const test = labTest("setpriv")
 
-/** As `kubectl get pods` shows it: their Pods are ready when the speakers run. */
+/** Asserts that the speaker Pods are ready, as `kubectl get pods` shows them. */
 async function everySpeakerReady(t: ExecutionContext, count: number): Promise<void> {
   const config = JSON.parse(fs.readFileSync(`/run/troupe-${name}/kubeconfig`, "utf8"))
   const url = `${config.clusters[0].cluster.server}/api/v1/pods`
@@ -46,7 +46,7 @@ test("the next lab cleans up after a killed one", async (t) => {
   for (let i = 0; i < 600 && !first.output().includes("Inspect the lab"); i++) await setTimeout(100)
   const group = first.child.pid
   t.truthy(group)
-  // The launcher and the lab itself; its children notice that their standard input has ended.
+  // Kill the lab process. Its children exit when their standard input ends.
   const { run } = await import("../../../lab/run.ts")
   const { out } = await run("sh", ["-c", `cut -d" " -f1 /run/troupe-${name}/pid`])
   process.kill(Number(out), "SIGKILL")

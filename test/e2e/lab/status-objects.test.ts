@@ -26,7 +26,7 @@ test("status objects match the network, also after the leader is killed", async 
     await lab.processes.kill(leader)
     const next = await actions.arpAnswerer(lab, web, { not: leader })
     await until("the next leader in the API, alone", 30_000, async () => (await layer2(lab)) === `web@${next}`)
-    // On BGP every node speaks for itself: what the killed one said goes with its Pod.
+    // Each node writes its own BGP status, and the killed node's status is deleted only with its Pod.
     await until("the peers of all nodes still", 30_000, async () => (await bgp(lab)) === routers)
     lab.startSpeaker(leader)
     t.is(await actions.answersAgain(lab, web, leader), leader)

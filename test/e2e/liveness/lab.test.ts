@@ -1,4 +1,4 @@
-// Faults in a lab of real processes on a real segment; a client asks by ARP every 10 ms who has the address.
+// Injects faults into a lab of real processes on a real segment, while a client sends an ARP request every 10 ms.
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import test from "ava"

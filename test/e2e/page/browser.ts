@@ -4,7 +4,7 @@ import { run } from "../../../lab/run.ts"
 import { writing } from "../../support/interop/document.ts"
 import axe from "axe-core"
 
-/** Debian's Chromium. */
+/** Starts Debian's Chromium. */
 export async function startBrowser(): Promise<Browser> {
   const { out } = await run("sh", ["-c", "command -v chromium"])
   // Tests run as root, where Chromium has no sandbox.
@@ -29,11 +29,11 @@ export async function open(
   return page
 }
 
-/** Milliseconds. */
+/** CPU time in milliseconds. */
 interface Work {
-  /** Of the page alone. */
+  /** The page alone. */
   readonly page: number
-  /** Of the page and of this process, which serves it. */
+  /** The page and this process, which serves it. */
   readonly all: number
 }
 
@@ -49,11 +49,11 @@ export async function workMeter(page: Page): Promise<() => Promise<Work>> {
   }
 }
 
-/** `TROUPE_WRITE_DOCS=1`: the page as it is becomes a picture in `docs/`. */
+/** Saves a screenshot in `docs/` if `TROUPE_WRITE_DOCS=1`. */
 export async function screenshot(page: Page, name: string): Promise<void> {
   if (!writing) return
   const path = fileURLToPath(new URL(`../../../docs/${name}.png`, import.meta.url))
-  // Nothing is under the pointer, and nothing has the keyboard.
+  // Remove hover and keyboard focus.
   await page.mouse.move(0, 0)
   await page.evaluate(() => (document.activeElement as HTMLElement | null)?.blur())
   await page.screenshot({ path, animations: "disabled" })

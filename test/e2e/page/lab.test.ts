@@ -18,7 +18,7 @@ test("the page shows an address move with its history, explains a Service, and f
   t.timeout(120_000)
   const name = writing ? "lab" : `page${process.pid}`
   const closed = new AbortController()
-  // Each takes some seconds.
+  // Start both concurrently, because each takes several seconds.
   const [lab, browser] = await Promise.all([
     startLab(layout(name, 3), { report: (line) => t.log(line) }),
     startBrowser(),
@@ -50,7 +50,7 @@ test("the page shows an address move with its history, explains a Service, and f
     await screenshot(page, "dashboard-map")
     await page.keyboard.press("Escape")
 
-    // A busy machine may be late once, and not three times.
+    // A busy machine may be late once, but not three times.
     const late: number[] = []
     const beforeMs = Date.now()
     for (let from = leader; late.length < 3; ) {
@@ -98,7 +98,7 @@ test("the page shows an address move with its history, explains a Service, and f
   }
 })
 
-/** As a person drops a file from the desktop. */
+/** Simulates dropping a file on the page. */
 async function drop(page: Page, text: string): Promise<void> {
   const dataTransfer = await page.evaluateHandle((content) => {
     const data = new DataTransfer()

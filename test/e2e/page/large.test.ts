@@ -15,7 +15,7 @@ const installNamespace = "metallb-system"
 const nodes = Array.from({ length: 100 }, (_, i) => `node-${String(i + 1).padStart(3, "0")}`)
 const hostile = "<img src=x onerror=alert(1)>"
 
-/** 10,000 Services on 100 nodes, as an API server gives them. */
+/** Yields the API objects of 10,000 Services on 100 nodes. */
 function* largeCluster(): Iterable<JsonObject> {
   const spec = { addresses: ["10.2.0.0/16"] }
   yield {

@@ -1,5 +1,4 @@
-// What the speakers of a lab see of two Services, one that layer 2 announces and one that BGP does: while all is well, and
-// with one fault at a time.
+// Runs the speakers' probes on a layer 2 Service and a BGP Service, in a healthy lab and with one fault at a time.
 import fs from "node:fs"
 import type { ProbeValues, ProbeName } from "../../../diagnosis/observations.ts"
 import { requestProbe } from "../../../admin/connect/debug-client.ts"
@@ -11,13 +10,13 @@ import { run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-/** By its path: npm puts a program of the same name before it. */
+/** Use the full path, because an npm package shadows `nft` on the PATH. */
 const filterProgram = "/usr/sbin/nft"
 const test = labTest("bird", filterProgram)
 
 test("each probe gives the right result in a healthy cluster and with a fault", async (t) => {
   t.timeout(240_000)
-  // A speaker that takes over for a silent leader would mend what is broken here.
+  // A take-over from the silent leader would hide the injected faults.
   const options = { speakerFlags: ["--layer2-liveness=false"] }
   const lab = await startLab(layout(`probe${process.pid}`, 3), { report: () => undefined }, options)
   try {
@@ -52,7 +51,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
       [6, new Set(["accepted"])],
     )
 
-    // The leader's replies for the Service are lost, those for its own address are not.
+    // Drop the leader's replies for the Service address, but not those for its own address.
     await nft(
       lab,
       "switch",
@@ -87,7 +86,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     t.deepEqual(new Set(proxied?.byBroadcast.replies.map(({ node }) => node)), new Set([leader, undefined]))
     await inside(lab, "router", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp=0")
 
-    // The application refuses, a firewall drops.
+    // The application refuses connections, or a firewall drops them.
     const filter = (rule: string) => `table inet t {
       chain c {
         type filter hook input priority 0

@@ -20,7 +20,7 @@ export const addressScenarios: readonly Scenario[] = [
       t.regex(await ok(["get", "service", "first", "-n", "troupe-apps"]), / 192\.0\.2\.8 /)
       const described = await ok(["describe", "service", "first", "-n", "troupe-apps"])
       t.regex(described, /LoadBalancer Ingress: +192\.0\.2\.8/)
-      // Once: of what is told again kubectl says how often.
+      // The Event occurred once. kubectl would show a count for a repeated one.
       t.regex(described, /Normal +IPAllocated +\S+ +metallb-controller +Assigned IP \["192\.0\.2\.8"\]/)
     },
   },
@@ -106,7 +106,7 @@ export const addressScenarios: readonly Scenario[] = [
       await failed("twice", "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP")
       await failed("family", 'requested loadBalancer IP(s) ["2001:db8::1"] does not match the ipFamily of the service')
       await waitForFailure("outside", /AddressNotInPool/)
-      // Another wish moves it; an impossible one of a Service that has an address changes nothing.
+      // A new request moves the address. An impossible request leaves the existing address unchanged.
       await apply(service("new", { metallbAnnotations: { loadBalancerIPs: "192.0.2.1" } }))
       await gets("new", ["192.0.2.1"])
       await apply(service("new", { metallbAnnotations: { loadBalancerIPs: "nonsense" } }))
@@ -176,14 +176,14 @@ export const addressScenarios: readonly Scenario[] = [
           name,
           /SharingConflict: can't change sharing key for "troupe-apps\/[a-z-]+", address also in use by/,
         )
-      // Two with Local and the same Pods behind them may.
+      // Two Services with the policy Local may share an address if they select the same Pods.
       const onSame = (key: number) => ({
         metallbAnnotations: { loadBalancerIPs: "192.0.2.2", "allow-shared-ip": "l" },
         spec: { ...port(key), ...local("same") },
       })
       await apply(service("l1", onSame(1001)), service("l2", onSame(1002)))
       for (const name of ["l1", "l2"]) await gets(name, ["192.0.2.2"])
-      // The port comes free, and the one that waits for it is served.
+      // When the port is released, the waiting Service gets the address.
       await apply(service("a", shared("k", port(8443))))
       await gets("same-port", ["192.0.2.1"])
       t.pass()
@@ -194,7 +194,7 @@ export const addressScenarios: readonly Scenario[] = [
     async run(t, { apply, gets }) {
       await apply(pool("p", ["192.0.2.255/32", "198.51.100.0/31"], { avoidBuggyIPs: true }), service("web"))
       await gets("web", ["198.51.100.1"])
-      // Later, of a pool in use: who has such an address gets another.
+      // If the setting is added to a pool in use, Services with such an address get another one.
       await apply(
         pool("q", ["203.0.113.0/30"], manual),
         service("moved", { metallbAnnotations: { "address-pool": "q" } }),
@@ -209,7 +209,7 @@ export const addressScenarios: readonly Scenario[] = [
     name: "Services of another class are another's",
     async run(t, cluster) {
       const { apply, gets, see } = cluster
-      // Of two controllers neither knows what the other gives: each class has its own pool.
+      // Two controllers do not see each other's assignments, so each class has its own pool.
       const ofClass = (name: string, pool: string, loadBalancerClass?: string) =>
         service(name, {
           metallbAnnotations: { "address-pool": pool },

@@ -17,13 +17,13 @@ import type { Server } from "./servers.ts"
 const deploy = (file: string) => fileURLToPath(new URL(`../../../deploy/${file}`, import.meta.url))
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 
-/** A cluster with our resources and roles, kubectl, and a controller at work. */
+/** A cluster with Troupe's CRDs and roles, kubectl, and a running controller. */
 export class ScenarioCluster {
   readonly server: Server
   readonly directory: string
   readonly #cluster: Cluster
   readonly daemons: Daemons
-  /** The namespaces are: nobody else had them. */
+  /** True if this run created the namespaces. */
   #ours = false
 
   private constructor(server: Server, directory: string, cluster: Cluster) {
@@ -33,7 +33,7 @@ export class ScenarioCluster {
     this.daemons = new Daemons(directory, (account) => this.kubeconfigOf(account))
   }
 
-  /** Everything that a user applies before the controller starts, by kubectl. Ends the server where it fails. */
+  /** Applies with kubectl everything that must exist before the controller starts. Stops the server on failure. */
   static async start(server: Server): Promise<ScenarioCluster> {
     const cluster = await loadCluster({ kubeconfig: server.kubeconfig })
     if (!cluster.ok) {
@@ -61,7 +61,7 @@ export class ScenarioCluster {
     }
   }
 
-  /** The controller gives addresses to every Service of a cluster, and what is made here is deleted afterwards. */
+  /** Rejects a cluster in use, because the controller assigns addresses to every Service and the scenarios delete objects. */
   async #refuseIfInUse(): Promise<void> {
     const there = await Promise.all(
       [installNamespace, apps, team].map((name) => this.read(`/api/v1/namespaces/${name}`)),
@@ -82,24 +82,24 @@ export class ScenarioCluster {
     return run(process.env["KUBECTL"] || "kubectl", [...own, ...args], options)
   }
 
-  /** The same, and it must succeed: what it printed. */
+  /** Runs kubectl and returns its output. Throws if it fails. */
   readonly ok = async (line: string | readonly string[], input?: string): Promise<string> => {
     const { code, out, error } = await this.kubectl(line, input)
     if (code !== 0) throw new Error(`kubectl ${typeof line === "string" ? line : line.join(" ")}: ${error}`)
     return out
   }
 
-  /** `kubectl apply` of all of them at once, in this order. */
+  /** Applies all objects in one `kubectl apply`, in order. */
   readonly apply = (...objects: readonly JsonObject[]): Promise<string> => this.ok("apply -f -", listText(objects))
 
-  /** The same where the server is to refuse it: what kubectl says to the person. */
+  /** Applies objects that the server must reject, and returns kubectl's error output. */
   readonly refused = async (...objects: readonly JsonObject[]): Promise<string> => {
     const { code, error } = await this.kubectl("apply --validate=false -f -", listText(objects))
     if (code === 0) throw new Error(`not refused: ${listText(objects)}`)
     return error
   }
 
-  /** The object at a path of the API; undefined when there is none. */
+  /** Returns the object at an API path, or undefined if it does not exist. */
   readonly read = async (at: string): Promise<JsonObject | undefined> => {
     const [, resource = ""] = /\/([a-z]+)(?:\/[^/]+)?$/.exec(at) ?? []
     const answer = await this.#cluster.request({ verb: "get", path: at, resource, exact: true })
@@ -120,7 +120,7 @@ export class ScenarioCluster {
   readonly see = async (name: string, namespace = apps): Promise<ServiceView> =>
     viewOf(await this.read(`/api/v1/namespaces/${namespace}/services/${name}`))
 
-  /** Name → what it is, of all Services in the two namespaces. */
+  /** Returns all Services of both namespaces, by name. */
   readonly seeAll = async (): Promise<ReadonlyMap<string, ServiceView>> => {
     const lists = await Promise.all([apps, team].map((name) => this.read(`/api/v1/namespaces/${name}/services`)))
     return new Map(
@@ -130,13 +130,13 @@ export class ScenarioCluster {
     )
   }
 
-  /** Waits until it has just these addresses. */
+  /** Waits until the Service has exactly these addresses. */
   readonly gets = async (name: string, addresses: readonly string[], namespace = apps): Promise<ServiceView> =>
     this.#until(name, namespace, `to have ${addresses.join(", ") || "no address"}`, (now) =>
       sameTexts(now.addresses, addresses),
     )
 
-  /** Waits until it is told why it has no address, or keeps one against its wish: `reason: message`. */
+  /** Waits until the Service's condition is False and its `reason: message` matches. */
   readonly waitForFailure = async (name: string, reason: RegExp, namespace = apps): Promise<ServiceView> =>
     this.#until(
       name,
@@ -166,7 +166,7 @@ export class ScenarioCluster {
     }
   }
 
-  /** Events about a Service so far, `type reason: message`, of this one and no earlier one of its name. */
+  /** Returns the Events of the Service as `type reason: message`, without those of earlier Services of the same name. */
   readonly events = async (name: string, namespace = apps): Promise<readonly string[]> => {
     const { uid } = await this.see(name, namespace)
     const list = await this.read(`/api/v1/namespaces/${namespace}/events`)
@@ -176,11 +176,11 @@ export class ScenarioCluster {
       .map(({ type, reason, message }) => `${textOf(type)} ${textOf(reason)}: ${textOf(message)}`)
   }
 
-  /** Events are sent after what they tell of. */
+  /** Waits for an Event, because Events are sent after the change that they describe. */
   readonly event = (name: string, text: string, namespace = apps): Promise<true> =>
     until(`the Event ${text}`, timeoutMs, async () => (await this.events(name, namespace)).includes(text))
 
-  /** Runs `troupe` as a person does. */
+  /** Runs the `troupe` command. */
   readonly troupe = (...args: readonly string[]): Promise<RunResult> =>
     new Promise((resolve) => {
       const line = [main, ...args, "--kubeconfig", this.server.kubeconfig]
@@ -190,8 +190,8 @@ export class ScenarioCluster {
     })
 
   /**
-   * With a token of the service account, where there are users. `server`: where the API is found instead; any address
-   * that the server's certificate names.
+   * Returns a kubeconfig with the service account's token, if the server authenticates. `server` overrides the API address,
+   * and must be in the server's certificate.
    */
   async kubeconfigOf(account: Account, server?: string): Promise<string> {
     const view = JSON.parse(await this.ok("config view --raw --minify --flatten -o json")) as JsonObject
@@ -209,7 +209,7 @@ export class ScenarioCluster {
     return file
   }
 
-  /** Of a service account of our namespace. */
+  /** Returns a token of a service account in the install namespace. */
   readonly tokenOf = async (account: string): Promise<string> => {
     const answer = await this.request({
       verb: "create",
@@ -224,14 +224,14 @@ export class ScenarioCluster {
     return this.#cluster.server
   }
 
-  /** A file with these objects, for `-f`. */
+  /** Writes the objects to a file for `-f`, and returns its path. */
   file(name: string, ...objects: readonly JsonObject[]): string {
     const file = path.join(this.directory, name)
     writeFileSync(file, listText(objects))
     return file
   }
 
-  /** What a scenario has left: the next one finds no Service and no configuration. */
+  /** Deletes all Services and configuration, so that the next scenario starts clean. */
   async clean(): Promise<void> {
     await this.daemons.settle()
     await this.#removeAll()
@@ -280,5 +280,5 @@ const listText = (items: readonly JsonObject[]): string => JSON.stringify({ apiV
 
 const sameTexts = (a: readonly string[], b: readonly string[]) => a.join() === b.join()
 
-/** A manifest of ours as text. */
+/** Reads a manifest from `deploy/`. */
 export const deployed = (file: string): string => readFileSync(deploy(file), "utf8")

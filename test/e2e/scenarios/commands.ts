@@ -81,7 +81,7 @@ export const commandScenarios: readonly Scenario[] = [
       await waitForFailure("waits", /full: no free IPv4 address; manual: autoAssign is false$/)
       const explain = async (name: string) => {
         const { code, out, error } = await troupe("explain", "service", `troupe-apps/${name}`, "--output", "json")
-        // No speaker runs here, so nobody announces what is assigned either.
+        // No speaker runs here, so the assigned address is not announced.
         t.is(code, 2, error)
         return JSON.parse(out) as Explanation
       }

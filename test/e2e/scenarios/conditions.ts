@@ -25,7 +25,7 @@ export const conditionScenarios: readonly Scenario[] = [
         await api.stop()
         await connection.value.close()
       })
-      // Without an address first: then the controller has something to say.
+      // Start without an address, so that the controller writes its own condition.
       await apply(service("web"))
       const now = async () => {
         const found = await read(path)

@@ -2,12 +2,12 @@ import { until } from "../../../lab/wait.ts"
 import { type Daemon, startDaemon } from "../../support/controller/daemon.ts"
 import { installNamespace } from "./objects.ts"
 
-/** Generous: the machine may be slow. What takes as long has failed. */
+/** A generous timeout for slow machines. */
 export const timeoutMs = 60_000
 
 export type Account = "controller" | "speaker"
 
-/** The real program in processes of its own; one controller of them counts as the one at work. */
+/** Runs the real daemons as child processes. One controller is the active one. */
 export class Daemons {
   readonly #directory: string
   readonly #kubeconfigOf: (account: Account) => Promise<string>
@@ -15,7 +15,7 @@ export class Daemons {
   #controller: Daemon | undefined
   #started = 0
 
-  /** `kubeconfigOf`: path of a kubeconfig with the rights of that service account. */
+  /** `kubeconfigOf` returns the path of a kubeconfig for a service account. */
   constructor(directory: string, kubeconfigOf: (account: Account) => Promise<string>) {
     this.#directory = directory
     this.#kubeconfigOf = kubeconfigOf
@@ -32,7 +32,7 @@ export class Daemons {
     return this.#launch(program, undefined, [`--kubeconfig=${await this.#kubeconfigOf(program)}`, ...election, ...args])
   }
 
-  /** In a network namespace; how it gets to the API is in its arguments. */
+  /** Starts a daemon in a network namespace. `args` must tell it how to reach the API server. */
   startInside(networkNamespace: string, program: Account, ...args: readonly string[]): Daemon {
     return this.#launch(program, networkNamespace, args)
   }
@@ -55,21 +55,21 @@ export class Daemons {
       return (await daemon.debugGet("/readyz")) === `${how}\n`
     })
 
-  /** The one at work: without webhooks, and ready. */
+  /** Starts the active controller without webhooks, and waits until it is ready. */
   async startController(): Promise<Daemon> {
     this.#controller = await this.start("controller", "--webhook-mode=disabled")
     await this.ready(this.#controller)
     return this.#controller
   }
 
-  /** Ends it as a kubelet does, or at once. */
+  /** Stops the active controller, by default gracefully like a kubelet. */
   async stopController(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     const daemon = this.#controller
     this.#controller = undefined
     if (daemon !== undefined) await this.end(daemon, signal)
   }
 
-  /** This one counts as the one at work from now on. */
+  /** Makes `daemon` the active controller. */
   adopt(daemon: Daemon): void {
     this.#controller = daemon
   }
@@ -84,13 +84,13 @@ export class Daemons {
     for (const daemon of this.#running) await this.end(daemon, "SIGKILL")
   }
 
-  /** Just the one at work is left. */
+  /** Leaves only the active controller running, and starts one if there is none. */
   async settle(): Promise<void> {
     for (const daemon of this.#running) if (daemon !== this.#controller) await this.end(daemon)
     if (this.#controller === undefined) await this.startController()
   }
 
-  /** What those that run have said of rights that they lack. */
+  /** Returns the running daemons' log lines about missing permissions. */
   forbidden(): readonly Readonly<Record<string, unknown>>[] {
     const lines = [...this.#running].flatMap((daemon) => daemon.lines())
     return lines.filter((line) => JSON.stringify(line).includes("is forbidden"))

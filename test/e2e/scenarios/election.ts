@@ -24,7 +24,7 @@ export const electionScenarios: readonly Scenario[] = [
       t.is(await leads(), "1")
       const standby = await cluster.daemons.start("controller", "--webhook-mode=disabled", "--pod-name=standby")
       await cluster.daemons.ready(standby, "standby")
-      // It has its caches and no allocator.
+      // The standby has its caches but no allocator.
       t.false((await standby.debugGet("/debug/actors"))?.includes("/controller/allocator"))
 
       await cluster.daemons.stopController("SIGKILL")
@@ -40,7 +40,7 @@ export const electionScenarios: readonly Scenario[] = [
       after.delete("late")
       t.deepEqual(after, new Map(before))
 
-      // In order: it gives the lease up, and the next one need not wait for it to run out.
+      // A graceful stop releases the Lease, so the standby need not wait for it to expire.
       await cluster.daemons.stopController()
       t.is(await holder(), "")
     },

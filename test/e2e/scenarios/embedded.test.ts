@@ -3,7 +3,7 @@ import { requires } from "../../support/requires.ts"
 import { runScenarios } from "./run.ts"
 import { embeddedServer } from "./servers.ts"
 
-// The scenarios against our own API server.
+// Runs the scenarios against the embedded API server.
 if (unmet(linux, kubectlProgram) === undefined)
   runScenarios(({ needs }) => needs === undefined || needs === "wire" || needs === "disposable", embeddedServer, {
     recordsCalls: false,

@@ -18,7 +18,7 @@ export const familyScenarios: readonly Scenario[] = [
       for (const { addresses } of [required, preferred]) t.regex(addresses.join(), /^192\.0\.2\.[01],2001:db8::1?$/)
       await apply(service("third", dualStack("RequireDualStack")))
       await waitForFailure("third", /NoAddressAvailable/)
-      // One family in one pool, the other in another: who requires both gets none, who prefers both gets one.
+      // With each family in a different pool, RequireDualStack gets no address and PreferDualStack gets one.
       await apply(
         pool("four", ["198.51.100.0/31"]),
         pool("six", ["2001:db8:6::/127"]),
@@ -28,7 +28,7 @@ export const familyScenarios: readonly Scenario[] = [
       await gets("one", ["198.51.100.0"])
       await gets("six-only", ["2001:db8:6::"])
       await waitForFailure("third", /four: no IPv6 range; six: no IPv4 range/)
-      // The pool learns the other family: who prefers both gets it as well.
+      // When the pool gains the other family, the PreferDualStack Service gets it too.
       await apply(pool("four", ["198.51.100.0/31", "2001:db8:4::/127"]))
       await event("one", 'Normal IPAllocated: Assigned additional IP "2001:db8:4::"')
       await gets("one", ["198.51.100.0", "2001:db8:4::"])
@@ -44,7 +44,7 @@ export const familyScenarios: readonly Scenario[] = [
       await apply(service("web", dualStack("PreferDualStack")))
       await event("web", 'Normal IPAllocated: Assigned additional IP "2001:db8::"')
       await gets("web", ["192.0.2.0", "2001:db8::"])
-      // Required of a Service that has both: nothing changes.
+      // Requiring dual-stack changes nothing for a Service that has both families.
       const { version } = await see("web")
       await apply(service("other", dualStack("RequireDualStack")))
       await gets("other", ["192.0.2.1", "2001:db8::1"])
@@ -58,5 +58,5 @@ export const familyScenarios: readonly Scenario[] = [
   },
 ]
 
-/** The server takes the second cluster IP back by itself. */
+/** The server releases the second cluster IP automatically. */
 const backToOne = { spec: { ipFamilyPolicy: "SingleStack", ipFamilies: ["IPv4"] } }

@@ -4,7 +4,7 @@ import { runScenarios } from "./run.ts"
 import type { Scenario } from "./scenario.ts"
 import { realServer } from "./servers.ts"
 
-// The same scenarios, and those that need more, against Kubernetes' own API server.
+// Runs all scenarios against a real kube-apiserver, including those that the embedded server cannot run.
 const hasKubeconfig = Boolean(process.env["TROUPE_TEST_KUBECONFIG"])
 const server = unmet(kubectlProgram, hasKubeconfig ? [] : kubeApiServerProgram) ?? (await realServer())
 if (typeof server === "string") requires(() => server)("the scenarios against a real kube-apiserver", () => undefined)

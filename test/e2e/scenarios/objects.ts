@@ -1,6 +1,6 @@
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
-/** Where our own resources live, and where the Services of the scenarios do. */
+/** The namespaces of Troupe's resources and of the scenarios' Services. */
 export const installNamespace = "metallb-system"
 export const apps = "troupe-apps"
 /** A second namespace, with the label `team: blue`. */
@@ -25,7 +25,7 @@ export const community = (name: string, communities: readonly JsonObject[]) =>
 export interface ServiceOptions {
   readonly namespace?: string
   readonly labels?: Readonly<Record<string, string>>
-  /** Without their prefix, `metallb.io/`. */
+  /** Annotations without the prefix `metallb.io/`. */
   readonly metallbAnnotations?: Readonly<Record<string, string>>
   readonly annotations?: Readonly<Record<string, string>>
   readonly spec?: JsonObject

@@ -26,7 +26,7 @@ const owners = (object: JsonObject | undefined): readonly string[] =>
     .map((owner) => objectAt(owner))
     .map(({ kind, name }) => `${textOf(kind)}/${textOf(name)}`)
 
-/** Below the range that the kernel gives out by itself, so that nobody gets it in between. */
+/** Below the ephemeral port range, so that no other socket takes it. */
 const metricsPort = 20_000 + (process.pid % 10_000)
 
 const subject = { kind: "ServiceAccount", name: "metrics-reader", namespace: installNamespace }
@@ -47,7 +47,7 @@ const metricsReader: readonly JsonObject[] = [
   },
 ]
 
-/** Status and text of one GET of /metrics, with this token or none. */
+/** Returns the status and body of GET /metrics, with an optional token. */
 function metrics(token: string | undefined): Promise<{ readonly status: number; readonly text: string }> {
   return new Promise((resolve, reject) => {
     const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
@@ -166,7 +166,7 @@ export const operatorScenarios: readonly Scenario[] = [
     async run(t, cluster) {
       const { apply, gets, custom } = cluster
       await cluster.daemons.stopController()
-      // MetalLB's have no leases, and of nodes the list alone.
+      // MetalLB's roles grant no access to Leases, and only `list` on Nodes.
       const giveBack = [
         await withRules(cluster, `namespaces/${installNamespace}/roles/controller`, (rule) =>
           names(rule, "leases") ? [] : [rule],
@@ -208,7 +208,7 @@ export const operatorScenarios: readonly Scenario[] = [
 
 const names = (rule: JsonObject, resource: string): boolean => listOf(rule["resources"]).includes(resource)
 
-/** Changes the rules of a role, one by one; gives what brings them back. */
+/** Changes each rule of a role. Returns a function that restores the rules. */
 async function withRules(
   { read, ok }: ScenarioCluster,
   role: string,

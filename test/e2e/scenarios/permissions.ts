@@ -3,10 +3,10 @@ import { textsOf } from "../../../kubernetes/client/json.ts"
 import { allows, type ApiCall, type GrantedRule, grantedRules } from "../../../dev-cluster/roles.ts"
 import { installNamespace } from "./objects.ts"
 
-/** For MetalLB's own programs: `test/unit/kubernetes/roles.test.ts` has what those ask for. */
+/** Roles for MetalLB's own programs. `test/unit/kubernetes/roles.test.ts` checks them. */
 const forMetallb = /^metallb-system:return-to-metallb/
 
-/** Granted, and asked for by no scenario, or only in some runs: right → when it is needed. */
+/** Permissions that no scenario uses, or only some runs do, with the case in which each is needed. */
 const seldom: Readonly<Record<string, string>> = {
   "controller get /services":
     "when somebody else changed a Service between its last watch event and the write of its status",
@@ -16,10 +16,10 @@ const seldom: Readonly<Record<string, string>> = {
   "speaker patch troupe.dev/silentnodereports": "likewise",
 }
 
-/** A scenario tries it as somebody who has stolen the token of a speaker. */
+/** A scenario attempts this call with a stolen speaker token. */
 const stolen = "speaker patch /services/status"
 
-/** Compares what controllers and speakers have asked the API server for in all scenarios with `deploy/rbac.yaml`. */
+/** Compares the API calls of controllers and speakers in all scenarios with `deploy/rbac.yaml`. */
 export function comparePermissions(t: ExecutionContext, calls: readonly ApiCall[]): void {
   const rules = grantedRules()
   const beyond = calls.filter((call) => !rules.some((rule) => allows(rule, call))).map(textOf)
@@ -35,7 +35,7 @@ export function comparePermissions(t: ExecutionContext, calls: readonly ApiCall[
 
 const textOf = ({ account, verb, group, resource }: ApiCall): string => `${account} ${verb} ${group}/${resource}`
 
-/** What the rule grants in vain; also what it grants in all namespaces and is asked for in ours alone. */
+/** Returns the unused permissions of a rule, including cluster-wide ones that are used only in the install namespace. */
 function unused(granted: GrantedRule, calls: readonly ApiCall[]): readonly string[] {
   const { accounts, namespace, rule } = granted
   const used = new Set(

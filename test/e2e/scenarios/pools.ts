@@ -7,7 +7,7 @@ import type { ScenarioCluster } from "./cluster.ts"
 
 const manual = { autoAssign: false }
 
-/** What `kubectl get configurationstate` says of the controller's configuration. */
+/** Waits until `kubectl get configurationstate` shows this result for the controller. */
 const configuration = ({ custom }: ScenarioCluster, result: "Valid" | "Invalid") =>
   until(`the configuration to be ${result}`, timeoutMs, async () => {
     const status = objectAt(await custom("configurationstates", "controller"), "status")
@@ -32,8 +32,8 @@ export const poolScenarios: readonly Scenario[] = [
       await gets("b", ["192.0.2.1"])
       await apply(pool("p", ["192.0.2.0/30"]))
       await gets("waits", ["192.0.2.2"])
-      // From one pool to two of other names, without a moment when neither is there: overlapping pools are refused as a
-      // whole, so that the old one stays in force until it is gone.
+      // Replace one pool by two with other names, without a gap. Overlapping pools make the whole configuration invalid, so
+      // the old pool stays active until it is deleted.
       await apply(pool("low", ["192.0.2.0/31"]), pool("high", ["192.0.2.2/31"]))
       await ok(["delete", "ipaddresspool", "p", "-n", installNamespace])
       t.deepEqual((await waitForCondition("a", / from pool low/)).addresses, ["192.0.2.0"])
@@ -54,11 +54,11 @@ export const poolScenarios: readonly Scenario[] = [
         'Normal ClearAssignment: current IP for "troupe-apps/moves" not allowed by config, will attempt for new IP assignment: ["192.0.2.1"] is not allowed in config',
       )
       t.deepEqual((await see("stays")).addresses, ["192.0.2.0"])
-      // Not given out any more, and nobody loses it.
+      // Disabling autoAssign takes no address away.
       await apply(pool("p", ["192.0.2.0/32", "192.0.2.3/32"], manual))
       await waitForCondition("moves", /^True KeptAddress/)
       t.deepEqual((await see("moves")).addresses, ["192.0.2.3"])
-      // Closed to this namespace: with nothing else to be had it waits.
+      // The pool excludes this namespace, so the Service waits if there is no other pool.
       await apply(pool("p", ["192.0.2.0/32", "192.0.2.3/32"], { serviceAllocation: { namespaces: ["elsewhere"] } }))
       t.is((await waitForFailure("moves", /p: not for namespace troupe-apps/)).pool, undefined)
       t.deepEqual((await see("stays")).addresses, [])
@@ -134,7 +134,7 @@ export const poolScenarios: readonly Scenario[] = [
       )
       await apply(service("meanwhile"))
       await gets("meanwhile", ["192.0.2.1"])
-      // The very configuration that was in force before heals it.
+      // Restoring the previous configuration makes it valid again.
       await ok(["delete", "ipaddresspool", "q", "-n", installNamespace])
       t.is((await configuration(cluster, "Valid"))["errorSummary"] ?? "", "")
       t.is(await stale(cluster), "0")
@@ -166,7 +166,7 @@ export const poolScenarios: readonly Scenario[] = [
       )
       for (const name of ["both", "pinned"]) await waitForCondition(name, /^True/)
       for (let i = 0; i < 6; i++) await waitForCondition(`plain-${i}`, /^True/)
-      // Not given out any more: whom it serves keeps the address.
+      // Disabling autoAssign does not affect existing assignments.
       await apply(pool("old", ["198.51.100.0/31"], manual))
       const kept = await seeAll().then((all) => [...all].filter(([, { pool: from }]) => from === "old"))
       t.is(kept.length, 2)
@@ -175,7 +175,7 @@ export const poolScenarios: readonly Scenario[] = [
 
       await cluster.daemons.stopController()
       await cluster.daemons.startController()
-      // Later than everything else that it may have wanted to write.
+      // The sentinel is written after any other pending write.
       await apply(service("sentinel", { metallbAnnotations: { "address-pool": "spare" } }))
       await gets("sentinel", ["203.0.113.1"])
       const after = new Map(await seeAll())
@@ -190,7 +190,7 @@ export const poolScenarios: readonly Scenario[] = [
       await apply(pool("p", ["192.0.2.0/30"]), service("a"), service("b"))
       await gets("b", ["192.0.2.1"])
       await cluster.daemons.stopController("SIGKILL")
-      // Who has an address that is still good claims it before anybody gets a new one.
+      // Existing valid addresses are adopted before any new one is assigned.
       await apply(pool("p", ["192.0.2.1/32", "192.0.2.2/32"]), service("a0-newcomer"))
       await cluster.daemons.startController()
       await gets("b", ["192.0.2.1"])

@@ -9,11 +9,11 @@ export interface RawResponse {
   readonly status: number
   readonly contentType: string
   readonly warnings: string
-  /** JSON where it is JSON, else the text. */
+  /** The parsed body if it is JSON, and otherwise the text. */
   readonly body: unknown
 }
 
-/** A request as a client sends it; nothing is in between. */
+/** An HTTP request, sent without a client library. */
 export interface RawRequest {
   readonly method: string
   readonly path: string
@@ -22,10 +22,10 @@ export interface RawRequest {
   readonly accept?: string
 }
 
-/** One of two servers that are asked the same. */
+/** Sends a request to one of the two servers under comparison. */
 export type RawClient = (request: RawRequest) => Promise<RawResponse>
 
-/** By a kubeconfig of ours: a file with the CA, a token. */
+/** Creates a client from a generated kubeconfig, which has a CA file and a token. */
 export function rawClientOf(kubeconfig: string): RawClient {
   const config = JSON.parse(readFileSync(kubeconfig, "utf8")) as JsonObject
   const cluster = objectAt(listOf(config["clusters"])[0], "cluster")

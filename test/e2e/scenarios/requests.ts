@@ -1,7 +1,7 @@
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import type { RawRequest } from "./raw-client.ts"
 
-// What a real kube-apiserver and ours are asked alike. Left out is what is known to differ: kubernetes/embedded/README.md.
+// The requests that both API servers get. Known differences are omitted: see api-server/README.md.
 
 const merge = "application/merge-patch+json"
 const strategic = "application/strategic-merge-patch+json"

@@ -32,7 +32,7 @@ const oneOfEach = [
   statusObject("ConfigurationState", "somebody"),
 ]
 
-/** Headers of `kubectl get`; of every kind those that MetalLB prints. */
+/** The column headers of `kubectl get` for each kind, as in MetalLB. */
 const columns: Readonly<Record<string, RegExp>> = {
   ipaddresspools: /^NAME +AUTO ASSIGN +AVOID BUGGY IPS +ADDRESSES\np +true +false +\["192\.0\.2\.0\/24"\]\n$/,
   l2advertisements:
@@ -47,7 +47,7 @@ const columns: Readonly<Record<string, RegExp>> = {
   configurationstates: /^NAME +RESULT +ERRORSUMMARY +AGE\ncontroller +Valid .*\d+s\nsomebody/,
 }
 
-/** What a schema or a CEL rule refuses, and in which words. */
+/** Objects that a schema or a CEL rule rejects, with the expected messages. */
 const refusals = [
   [bgpPeer("no-as", { peerASN: 1, peerAddress: "192.0.2.1" }), /spec\.myASN: Required value/],
   [

@@ -32,11 +32,11 @@ const scenarios: readonly Scenario[] = [
   ...speakerScenarios,
 ]
 
-/** Also what a server needs that must be built first. */
+/** Includes the time to build the server. */
 const startWithinMs = 1_800_000
 const scenarioWithinMs = 300_000
 
-/** All scenarios that this server allows, one after the other, against one cluster. */
+/** Runs all scenarios that the server supports, in sequence, against one cluster. */
 export function runScenarios(
   allowed: (scenario: Scenario) => boolean,
   start: () => Promise<Server>,

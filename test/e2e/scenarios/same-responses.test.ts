@@ -7,8 +7,8 @@ import { requests } from "./requests.ts"
 import { embeddedServer } from "./servers.ts"
 import { type RawResponse, rawClientOf } from "./raw-client.ts"
 
-// One after the other, the same requests to a real kube-apiserver and to ours: code, form, warnings and body are the same.
-// `Counterparts` pairs what each chooses by itself.
+// Sends the same requests to a real kube-apiserver and to the embedded one, and compares status, content type, warnings and
+// body. `Counterparts` pairs the values that each server generates.
 
 requires(kubeApiServerProgram)("the embedded API server responds like a real kube-apiserver", async (t) => {
   const found = await findApiServerBinaries()
@@ -29,7 +29,7 @@ requires(kubeApiServerProgram)("the embedded API server responds like a real kub
   t.deepEqual(differing, [])
 })
 
-/** Times are left out, and so is the order of who manages what, which is by time; YAML is compared by what it says. */
+/** Removes timestamps and the time-based order of managed fields. YAML is compared by value. */
 function comparable({ body, ...rest }: RawResponse): unknown {
   const parsed: unknown = rest.contentType.includes("yaml") && typeof body === "string" ? parse(body) : body
   const text = JSON.stringify({ ...rest, body: parsed })

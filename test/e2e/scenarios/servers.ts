@@ -9,18 +9,18 @@ import { findApiServerBinaries, startKubeApiServer } from "../../../dev-cluster/
 /** An API server to run the scenarios against. */
 export interface Server {
   readonly kind: "embedded" | "kube-apiserver" | "given"
-  /** Path; of an administrator. */
+  /** The path of an administrator's kubeconfig. */
   readonly kubeconfig: string
-  /** There are users, and who may do what is checked. */
+  /** True if the server authenticates and authorizes users. */
   readonly users: boolean
-  /** It calls webhooks on this machine. */
+  /** True if the server can call webhooks on this machine. */
   readonly callsWebhooks: boolean
-  /** What controllers and speakers have asked for so far; absent: it keeps no record. */
+  /** Returns the API calls of controllers and speakers so far. Omitted if the server has no audit log. */
   readonly calls?: () => readonly ApiCall[]
   readonly stop: () => Promise<void>
 }
 
-/** Our own API server, in this process. */
+/** Starts the embedded API server in this process. */
 export async function embeddedServer(): Promise<Server> {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-embedded-"))
   const api = await startEmbeddedApi({
@@ -44,10 +44,7 @@ export async function embeddedServer(): Promise<Server> {
   return { kind: "embedded", kubeconfig, users: false, callsWebhooks: false, stop }
 }
 
-/**
- * A real one: the cluster of `TROUPE_TEST_KUBECONFIG`, or etcd and kube-apiserver started here. A text says why there is
- * neither.
- */
+/** Uses the cluster of `TROUPE_TEST_KUBECONFIG`, or starts etcd and kube-apiserver. Returns the reason if neither is available. */
 export async function realServer(): Promise<{ readonly start: () => Promise<Server> } | string> {
   const external = process.env["TROUPE_TEST_KUBECONFIG"]
   if (external) {

@@ -1,13 +1,13 @@
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../../kubernetes/client/json.ts"
 
-/** A Service as its user sees it. */
+/** The user-visible state of a Service. */
 export interface ServiceView {
   readonly uid: string
   readonly version: string
   readonly addresses: readonly string[]
-  /** Annotation: the pool that the addresses are from. */
+  /** The pool of the addresses, from the annotation. */
   readonly pool: string | undefined
-  /** `status reason: message` of `troupe.dev/AddressAssigned`; empty: there is none. */
+  /** The `troupe.dev/AddressAssigned` condition as `status reason: message`. Empty if there is none. */
   readonly condition: string
 }
 

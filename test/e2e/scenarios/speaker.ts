@@ -42,7 +42,7 @@ const endpoints = (name: string): JsonObject => ({
   endpoints: [{ addresses: ["192.0.2.2"], nodeName, conditions: { ready: true } }],
 })
 
-/** The API server is on this machine's loopback; a network namespace has its own. */
+/** Relays the API server from the host's loopback to that of a network namespace. */
 async function relayInto(
   wire: Wire,
   { directory, apiServer }: ScenarioCluster,
@@ -64,11 +64,11 @@ async function relayInto(
 
 interface SpeakerHost {
   readonly wire: Wire
-  /** The speaker of this Pod. */
+  /** Starts the speaker of a Pod. */
   readonly start: (pod: string, ...flags: readonly string[]) => Promise<Daemon>
 }
 
-/** A node with these Pods, in a network namespace of its own; it is taken down after the scenario. */
+/** Creates a node with these Pods in its own network namespace. It is removed after the scenario. */
 async function speakerHost(
   t: ExecutionContext,
   cluster: ScenarioCluster,
@@ -131,7 +131,7 @@ export const speakerScenarios: readonly Scenario[] = [
         new RegExp(`l2-\\S+ +${nodeName} +web +${apps}`),
       )
 
-      // What is wrong with its configuration is told by the speaker, which alone reads peers and their Secrets.
+      // The speaker reports this configuration error, because only speakers read peers and their Secrets.
       const peer = { myASN: 64_500, peerASN: 64_501, peerAddress: "192.0.2.1" }
       await apply(bgpPeer("locked", { ...peer, passwordSecret: { name: "key" } }))
       const result = (wanted: string) =>
@@ -239,7 +239,7 @@ export const speakerScenarios: readonly Scenario[] = [
         endpoints("web"),
       )
 
-      /** The Pods that own the objects; undefined while one of the three kinds has none. */
+      /** Returns the Pods that own the objects, or undefined while one of the three kinds has no object. */
       const owners = async () => {
         const kinds = ["metallb.io/v1beta1/servicel2statuses", "metallb.io/v1beta1/servicebgpstatuses", sessionStates]
         const lists = await Promise.all(kinds.map((kind) => objectsOf(cluster, kind)))
@@ -248,7 +248,7 @@ export const speakerScenarios: readonly Scenario[] = [
       }
       await until("what speaker-1 says", timeoutMs, async () => (await owners()) === "speaker-1")
 
-      // Somebody takes the owner away.
+      // Remove the owner reference.
       const [status] = await objectsOf(cluster, "metallb.io/v1beta1/servicel2statuses")
       const name = textOf(objectAt(status, "metadata")["name"])
       const patch = JSON.stringify({ metadata: { ownerReferences: null } })
@@ -290,7 +290,7 @@ const ownersOf = (object: JsonObject): string =>
   listOf(objectAt(object, "metadata")["ownerReferences"])
     .map((owner) => textOf(objectAt(owner)["name"]))
     .join()
-/** In the network namespace of the scenario nobody else listens. */
+/** The scenario's network namespace has no other listener. */
 const metricsPort = 9120
 
 async function objectsOf({ read }: ScenarioCluster, kind: string): Promise<readonly JsonObject[]> {

@@ -11,7 +11,7 @@ const configuration =
   "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/metallb-webhook-configuration"
 const definition = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/bgppeers.metallb.io"
 
-/** Nobody routes a cluster IP here: the name of the Service leads to this machine, and to the port that was free. */
+/** Points the webhooks at a local free port, because cluster IPs are not routed here. */
 function reachable(documents: readonly JsonObject[], port: number): readonly JsonObject[] {
   return documents.map((document) => {
     if (document["kind"] === "Service")
@@ -32,7 +32,7 @@ async function startWebhooks(
   await cluster.daemons.stopController()
   const documents = parseAllDocuments(deployed("webhooks.yaml")).map((document) => objectAt(document.toJS()))
   const isSecret = ({ kind }: JsonObject) => kind === "Secret"
-  // Whoever installs the manifests makes it, and the controller fills it.
+  // The manifests create the Secret, and the controller fills it.
   await apply(...documents.filter(isSecret))
   const daemon = await cluster.daemons.start("controller", "--webhook-port=0")
   cluster.daemons.adopt(daemon)
@@ -50,7 +50,7 @@ async function startWebhooks(
     return [...webhooks, conversion].every((config) => caOf(config) !== "")
   }
   await until("the CA in every webhook", timeoutMs, trusted)
-  // The API server takes up a changed configuration in its own time: until it asks, everything is let in.
+  // The API server picks up the webhook configuration asynchronously, and admits everything until then.
   await until("the API server to ask", timeoutMs, async () => {
     const { code } = await cluster.kubectl("apply --dry-run=server -f -", JSON.stringify(pool("probe", [])))
     return code !== 0

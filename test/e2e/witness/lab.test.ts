@@ -1,4 +1,4 @@
-// A segment that is cut in two, with a real Redis which both halves reach: both nodes announce, and people are told.
+// Partitions a segment while both halves can reach a real Redis. Both nodes announce, and the split brain is reported.
 import http from "node:http"
 import fs from "node:fs"
 import test from "ava"
@@ -103,7 +103,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   const after = await settled()
   t.is(await redis.cli("-a", "for-this-test", "--no-auth-warning", "HKEYS", `lab:claims:${address}`), after)
 
-  // Without the witness everything goes on.
+  // The speakers keep working without the witness.
   await redis.kill()
   await until("all to miss it", minute, async () =>
     (await witnesses()).every(({ up }) => up === false) ? true : undefined,

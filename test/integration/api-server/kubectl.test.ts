@@ -8,12 +8,12 @@ import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts
 import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import { requires } from "../../support/requires.ts"
 
-// A stock kubectl, unchanged, against the embedded server: what a user types and reads. `KUBECTL` names another one.
+// Runs an unmodified kubectl against the embedded API server. `KUBECTL` selects another binary.
 
 const kubectl = process.env["KUBECTL"] ?? "kubectl"
 const version = spawnSync(kubectl, ["version", "--client", "-o", "json"], { encoding: "utf8" })
 const live = requires(kubectl)
-/** What only newer ones can: `wait --for=jsonpath`, strict fields on the server, `explain` of OpenAPI v3. */
+/** Only newer versions support `wait --for=jsonpath`, server-side field validation and `explain` with OpenAPI v3. */
 const minor = Number(/"minor": "(\d+)/.exec(version.stdout)?.[1] ?? 0)
 
 interface Output {
@@ -26,15 +26,15 @@ interface Running {
   readonly out: () => string
   readonly until: (part: string) => Promise<void>
   readonly stop: () => Promise<void>
-  /** Its exit code, once it has ended by itself. */
+  /** Waits for kubectl to exit, and returns its exit code. */
   readonly ended: () => Promise<number>
 }
 
 interface User {
   readonly api: EmbeddedApi
-  /** Runs kubectl with these words; `input` is its standard input. */
+  /** Runs kubectl with these arguments. `input` is its standard input. */
   readonly run: (line: string, input?: unknown) => Promise<Output>
-  /** The same, and it must succeed: the standard output. */
+  /** Like `run`, but asserts success and returns the standard output. */
   readonly ok: (line: string, input?: unknown) => Promise<string>
   readonly start: (line: string) => Running
 }

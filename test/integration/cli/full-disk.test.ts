@@ -6,7 +6,7 @@ import { requires } from "../../support/requires.ts"
 const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 const isolated = (script: string, ...args: readonly string[]) =>
   spawnSync("unshare", ["--mount", "sh", "-euc", script, "sh", ...args], { encoding: "utf8" })
-/** A file system of 16 KiB that nobody else sees, over /mnt. */
+/** Mounts a private file system of 16 KiB on /mnt. */
 const smallDisk = "mount -t tmpfs -o size=16k tmpfs /mnt"
 const test = requires(namespaces)
 

@@ -47,7 +47,7 @@ async function serving(tls: Partial<ServerTls>, handler: HttpHandler = () => tex
 }
 const url = ({ port }: HttpServer) => `https://localhost:${port}/`
 
-/** The file of a certificate for curl's --cacert. */
+/** Writes a certificate to a file for curl's --cacert. */
 function caFile({ cert }: KeyPair): string {
   const file = path.join(directory, `${cert.length}-${Buffer.from(cert).toString("base64url").slice(600, 620)}.crt`)
   fs.writeFileSync(file, cert)
@@ -60,7 +60,7 @@ const code = ["-o", "/dev/null", "-w", "%{http_code}"]
 test("the server's keep-alive timeout is longer than the clients'", async (t) => {
   const server = await serving({})
   const answer = await curl("-i", "--http1.1", "--cacert", caFile(first), url(server))
-  // A Go program, such as an API server, does so after 90 s.
+  // A Go client, such as an API server, closes idle connections after 90 s.
   t.true(Number(/keep-alive: timeout=(\d+)/i.exec(answer)?.[1]) > 90, answer)
   await server.close()
 })

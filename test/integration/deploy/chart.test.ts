@@ -29,7 +29,7 @@ withKubectl("with scrape annotations the chart installs what the plain manifests
   t.deepEqual(differences(plain.map(withoutLabels), chart.map(withoutLabels)), [])
 })
 
-/** The chart's names begin with the release's; its labels have other keys. */
+/** Normalizes an object, because the chart prefixes names with the release and uses other label keys. */
 function plainNames(object: Manifest): Manifest {
   const text = JSON.stringify(object)
     .replaceAll(/"metallb:/g, '"metallb-system:')
@@ -45,7 +45,7 @@ function plainNames(object: Manifest): Manifest {
   return JSON.parse(text) as Manifest
 }
 
-/** Of the object itself: those of Pods and selectors stay. */
+/** Removes the object's own labels. Those of Pods and selectors stay. */
 const withoutLabels = (object: Manifest): Manifest => {
   const { labels: _, ...metadata } = objectAt(object, "metadata")
   return { ...object, metadata }

@@ -2,8 +2,8 @@ import { isObject, textOf } from "../../../kubernetes/client/json.ts"
 import { type Manifest, nameOf } from "./manifests.ts"
 
 /**
- * What differs between two renderings, one line each: objects that are new or gone by their name, or `every` one of a kind,
- * then each field that changed. An item of a list goes by its `name` or its value, so that an item more does not move the others.
+ * Lists the differences between two renderings, one per line: added and removed objects by name (or `every` for a whole kind),
+ * then each changed field. List items are matched by `name` or by value, so that an added item does not shift the others.
  */
 export function differences(before: readonly Manifest[], after: readonly Manifest[]): string[] {
   const old = new Map(before.map((object) => [nameOf(object), object]))
@@ -24,7 +24,7 @@ export function differences(before: readonly Manifest[], after: readonly Manifes
     .sort()
 }
 
-/** No object of this kind is in both. */
+/** Returns true if no object of this kind is in both renderings. */
 function noneStays({ kind }: Manifest, before: readonly Manifest[], after: readonly Manifest[]): boolean {
   const names = new Set(before.filter((object) => object["kind"] === kind).map(nameOf))
   return !after.some((object) => names.has(nameOf(object)))
@@ -39,7 +39,7 @@ function changes(from: ReadonlyMap<string, string>, to: ReadonlyMap<string, stri
   })
 }
 
-/** Fields that hold no object and no list, by their path. An item of a list of texts is a path without a value. */
+/** Returns the scalar fields by path. An item of a string list is a path without a value. */
 function leaves(value: unknown, path = "", found = new Map<string, string>()): Map<string, string> {
   if (Array.isArray(value)) {
     for (const [at, item] of value.entries()) {

@@ -9,7 +9,7 @@ import { differences } from "./differences.ts"
 import { render } from "./helm.ts"
 import type { Manifest } from "./manifests.ts"
 
-// each-value.yaml says what each key of the chart's values changes.
+// An entry of each-value.yaml, which records the effect of each chart value.
 
 interface Step {
   readonly beside?: object
@@ -56,7 +56,7 @@ ava("every key of values.yaml has a test step", (t) => {
   t.deepEqual(missing, [])
 })
 
-/** Of all values that are no object, or an empty one, or one that Kubernetes or Prometheus gives its form. */
+/** Returns the paths of all scalar and empty values, and of objects whose schema belongs to Kubernetes or Prometheus. */
 function keys(value: object, path = ""): string[] {
   return Object.entries(value).flatMap(([name, item]: [string, unknown]) => {
     const whole = `${path}${name}`

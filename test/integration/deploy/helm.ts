@@ -12,7 +12,7 @@ export const chart = fileURLToPath(new URL("../../../deploy/chart", import.meta.
 
 const helm = process.env["HELM"] || (unmet(helmProgram) === undefined ? await program("helm") : "helm")
 
-/** What Helm prints, or the sentence by which it refuses. */
+/** Helm's output or its error message. */
 export interface Answer {
   readonly ok: boolean
   readonly text: string
@@ -25,7 +25,7 @@ export interface Request {
   readonly chart?: string
 }
 
-/** `helm template`, as without a cluster. */
+/** Runs `helm template` without a cluster. */
 export function template({ values = {}, release = "metallb", namespace = "metallb-system", ...rest }: Request = {}) {
   return run(values, (file) => [
     "template",
@@ -37,7 +37,7 @@ export function template({ values = {}, release = "metallb", namespace = "metall
   ])
 }
 
-/** The notes that `helm install` ends with, on the cluster behind this address. It changes nothing there. */
+/** Returns the notes that `helm install` prints for the cluster at `server`, without changing the cluster. */
 export async function notes(server: string, values: object = {}): Promise<Answer> {
   const answer = await run(values, (file) => [
     "install",
@@ -51,7 +51,7 @@ export async function notes(server: string, values: object = {}): Promise<Answer
   return { ...answer, text: answer.ok ? (answer.text.split("\nNOTES:\n").at(-1) ?? "") : answer.text }
 }
 
-/** The directory of a copy of the chart with other files in it. */
+/** Copies the chart with additional files, and returns the directory. */
 export function chartWith(files: Readonly<Record<string, string>>): string {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-chart-copy-"))
   cpSync(chart, directory, { recursive: true })

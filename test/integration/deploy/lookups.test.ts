@@ -6,7 +6,7 @@ import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { notes } from "./helm.ts"
 
-// What the chart reads from the cluster it is installed on, and the notes that it ends with.
+// Tests the chart's cluster lookups and its notes.
 
 const test = requires(helmProgram)
 const namespace = "metallb-system"

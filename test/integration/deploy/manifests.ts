@@ -3,10 +3,10 @@ import { type JsonObject, objectAt, textOf } from "../../../kubernetes/client/js
 
 export type Manifest = JsonObject
 
-/** The objects of a YAML stream; empty documents are left out. Throws where it is no YAML. */
+/** Parses a YAML stream and skips empty documents. Throws on invalid YAML. */
 export const manifestsIn = (yaml: string): Manifest[] => yaml.split(/^---$/m).flatMap(manifestIn)
 
-// Most renderings of a chart have most documents in common, and definitions are long.
+// Parsed documents are cached, because renderings share most of them and CRDs are long.
 const parsed = new Map<string, readonly Manifest[]>()
 function manifestIn(text: string): readonly Manifest[] {
   const known = parsed.get(text)

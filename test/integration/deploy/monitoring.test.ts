@@ -19,7 +19,7 @@ const cases = new URL("alerts.yaml", import.meta.url)
 
 const withPromtool = requires("promtool")
 
-/** What promtool says about files in a directory of their own; empty: all is well. */
+/** Runs promtool on files in a temporary directory. Returns its errors, or an empty string. */
 function promtool(files: Readonly<Record<string, string>>, ...args: readonly string[]): string {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-promtool-"))
   try {

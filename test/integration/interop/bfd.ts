@@ -10,13 +10,13 @@ import { startSystem, type System } from "../../../supervision/system.ts"
 
 /** The path to one BGP peer. */
 interface Watched {
-  /** Of the BGP peer. */
+  /** The name of the BGP peer. */
   readonly name: string
   readonly peer: string
   readonly local: string
 }
 
-/** The BFD thread as the daemon has it; what it says of paths goes on to BGP. */
+/** The daemon's BFD thread. Its path states are forwarded to BGP. */
 export interface BfdMonitor {
   readonly system: System
   session(watched: Watched): BfdSessionReport | undefined
@@ -31,7 +31,7 @@ export function watch(all: readonly Watched[], onPaths: (paths: BfdPathStates) =
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
   const system = startSystem({ name: "bfd", environment: realEnvironment(), log })
   const config: BfdThreadConfig = { logLevel: "error", descriptors: descriptorTable() }
-  // Slow, because the machine is busy: what is measured is that the two belong together.
+  // Long intervals tolerate a busy machine. The test checks interoperability, not speed.
   const profile = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 5 }
   let sessions: BfdReport["sessions"] = []
   const session = (watched: Watched) => sessions.find(({ key }) => key === bfdKey(idFor(watched)))

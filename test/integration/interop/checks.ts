@@ -18,7 +18,7 @@ export const agreed = (session: Session, so: (agreed: NegotiatedReport) => boole
     return agreed !== undefined && so(agreed)
   })
 
-/** A route of the family is there, and looks so. */
+/** Waits until the router has a route of the family with the expected attributes. */
 export async function arrives(
   session: Session,
   family: Family,
@@ -43,7 +43,7 @@ export async function arrives(
   return works
 }
 
-/** A fact from the peer's own OPEN. */
+/** Returns a `lacks` outcome if the peer's OPEN does not offer the capability. */
 export function lacksIn(session: Session, code: number, what: string): Outcome | undefined {
   const { received } = session.report() ?? {}
   if (received === undefined) throw new Error("no OPEN was received")
@@ -52,7 +52,7 @@ export function lacksIn(session: Session, code: number, what: string): Outcome |
     : { lacks: `peer has no ${what}: capability ${code} is not in its OPEN` }
 }
 
-/** It is an address of the link on which the session runs. */
+/** Returns true if the address belongs to the session's link. */
 export function addressed({ router, neighbour }: Session, address: string): boolean {
   const { devices } = router.site
   const device = neighbour.link === "ipv6" ? devices.ipv6.ours : devices.both.ours

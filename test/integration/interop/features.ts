@@ -6,17 +6,17 @@ import { prefixesOf, routesOf, type VariantName } from "./variants.ts"
 /** A row of the matrix. */
 export interface Feature {
   readonly title: string
-  /** Where it is written. */
+  /** The specification of the feature. */
   readonly source: string
-  /** Which sessions show it. */
+  /** The session variant that exercises it. */
   readonly variant: VariantName
-  /** Throws when it does not work; says why where the peer cannot. */
+  /** Throws if the feature does not work. Returns the reason if the peer does not support it. */
   readonly check: (session: Session, testbed: Testbed) => Promise<Outcome>
 }
 
 const capability = { extendedMessage: 6, enhancedRefresh: 70, extendedNextHop: 5, gracefulRestart: 64 } as const
 
-/** What routes look like at the peer, by whatever carries them. */
+/** Features about the attributes of routes at the peer. */
 const routes: readonly Feature[] = [
   {
     title: "IPv4 routes",
@@ -173,7 +173,7 @@ const routes: readonly Feature[] = [
       session.want({ localPref: 0, communities: [], prefixes })
       await session.until("all in one message", () => session.report()?.prefixesSent === prefixes.length)
       const messages = (session.report()?.updatesSent ?? 0) - before
-      // What was there before is withdrawn by one more.
+      // One additional UPDATE withdraws the previous routes.
       if (messages > 2) throw new Error(`${messages} UPDATEs for 2,000 prefixes`)
       await session.until("the last one", () => session.route(prefixes.at(-1) ?? "") !== undefined)
       session.want(routesOf(session.neighbour).stay)
@@ -229,5 +229,5 @@ const routes: readonly Feature[] = [
   },
 ]
 
-/** In this order: what ends sessions comes last. */
+/** Features that end sessions come last. */
 export const features: readonly Feature[] = [...routes, ...lifecycleFeatures]

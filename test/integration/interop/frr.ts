@@ -52,7 +52,7 @@ export function frrRouter(site: Site): Router {
         children.push(child)
         return child
       }
-      // zebra tells the others of interfaces, and puts routes into the kernel.
+      // zebra reports interfaces to the other daemons, and installs routes in the kernel.
       daemon("zebra")
       await until("zebra answers", () => existsSync(at("zserv")))
       daemon("bfdd", "--bfdctl", at("bfdd.sock"))
@@ -85,7 +85,7 @@ export function frrRouter(site: Site): Router {
 }
 
 const familyIn = (prefix: string): string => (prefix.includes(":") ? "ipv6" : "ipv4")
-/** An unnumbered one has only its interface, and is found there by our Router Advertisements. */
+/** An unnumbered neighbour is named by its interface, and is discovered by the speaker's Router Advertisements. */
 const nameOf = ({ ourAddress, link, internal }: Neighbour, { devices }: Site): string =>
   link === "unnumbered" ? devices[internal ? "internal" : "external"].theirs : ourAddress
 

@@ -10,7 +10,7 @@ export function gobgpRouter(site: Site): Router {
   const file = path.join(site.directory, "gobgpd.toml")
   let child: ChildProcess | undefined
   let isWanted = false
-  // The namespace has a loopback of its own, so the port is nobody else's.
+  // The fixed port cannot collide, because the namespace has its own loopback.
   const query = (...command: string[]): string => inside(site, "gobgp", "-p", "50051", ...command)
   const rib = (...more: string[]): Rib => {
     try {
@@ -20,7 +20,7 @@ export function gobgpRouter(site: Site): Router {
     }
   }
 
-  /** GoBGP was seen to end by itself, soon after its start. It is started again, as systemd would. */
+  /** GoBGP sometimes exits soon after its start. Restart it, as systemd would. */
   function run(): void {
     child = start(site, "gobgpd", ["-f", file, "--api-hosts", "127.0.0.1:50051", "--pprof-disable"])
     child.once("exit", () => {

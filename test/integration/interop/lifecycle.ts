@@ -4,7 +4,7 @@ import { inside } from "./network.ts"
 import { prefixesOf, routesOf } from "./variants.ts"
 import { pathOf, type Session, type Testbed } from "./testbed.ts"
 
-/** What sessions do over time, and when they end: in this order, the ends last. */
+/** Session lifecycle features. They run in order, and those that end a session come last. */
 
 async function once(session: Session): Promise<Outcome> {
   await arrives(session, "ipv4", () => true)
@@ -40,7 +40,7 @@ const dialled: readonly Feature[] = [
   },
 ]
 
-/** The same prefix over two sessions, as two nodes would announce it. */
+/** Advertises the same prefix over two sessions, as two nodes would. */
 async function multipath({ router, neighbour, internal, want }: Session, testbed: Testbed): Promise<Outcome> {
   const prefix = `10.201.${internal ? 1 : 0}.9/32`
   const other = testbed.session(router.name, "second", internal)
@@ -67,7 +67,7 @@ async function bfd(session: Session, { bfdMonitor }: Testbed): Promise<Outcome> 
   await session.until("up on our side", () => path() === "up")
   await session.until("up on the router's", () => router.bfdUp?.(neighbour) === true)
   const downs = session.report()?.downs ?? 0
-  // The router hears us, and what it says goes nowhere. Without BFD nobody would notice for 90 seconds.
+  // Drop only the router's packets to the speaker. Without BFD, detection would take 90 seconds.
   const on = [neighbour.ourAddress, "dev", router.site.devices.both.theirs]
   inside(router.site, "ip", "neigh", "replace", ...on, "lladdr", "02:00:00:00:00:99", "nud", "permanent")
   await session.until("BGP is down for it", () => (session.report()?.downs ?? 0) > downs, 20_000)
@@ -76,7 +76,7 @@ async function bfd(session: Session, { bfdMonitor }: Testbed): Promise<Outcome> 
   return works
 }
 
-/** The smaller hold time counts; a router that falls silent is given up and comes back. */
+/** Checks that the smaller hold time applies, and that the session with a silent router expires and recovers. */
 async function hold(session: Session, testbed: Testbed): Promise<Outcome> {
   await agreed(session, ({ holdSeconds, keepaliveSeconds }) => holdSeconds === 3 && keepaliveSeconds === 1)
   const { router } = session
@@ -106,7 +106,7 @@ async function peerShutdownMessage(session: Session): Promise<Outcome> {
   return works
 }
 
-/** The thread that has all sessions is killed; what is withdrawn meanwhile goes when it is back. */
+/** Kills the BGP thread, and checks that routes withdrawn meanwhile are removed after its restart. */
 async function restart(session: Session, testbed: Testbed): Promise<Outcome> {
   await established(session)
   const lack = lacksIn(session, 64, "graceful restart")
@@ -135,7 +135,7 @@ async function restart(session: Session, testbed: Testbed): Promise<Outcome> {
 
 const gracefulShutdown = "65535:0"
 
-/** Before the goodbye the routes are the last choice: by the community, or by the preference. */
+/** Checks that routes are deprioritized before shutdown, by community or by local preference. */
 async function gracefulShutdownRoutes(session: Session, testbed: Testbed): Promise<Outcome> {
   const [prefix] = prefixesOf(session.neighbour).stay
   await testbed.once("shutdown", async () => void testbed.speakers.main.shutDown())

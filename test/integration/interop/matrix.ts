@@ -10,7 +10,7 @@ const columns = routers.flatMap((router) => [false, true].map((internal) => ({ r
 const columnName = ({ router, internal }: (typeof columns)[number]): string =>
   `${router} ${internal ? "internal" : "external"}`
 
-/** One feature with every router, both ways, all at the same time. */
+/** Checks one feature concurrently with every router, over eBGP and iBGP. */
 export async function cellsOf({ variant, check }: Feature, testbed: Testbed): Promise<Cells> {
   const cells = await Promise.all(
     columns.map(async (column) => {
@@ -25,7 +25,7 @@ export async function cellsOf({ variant, check }: Feature, testbed: Testbed): Pr
   return Object.fromEntries(cells)
 }
 
-/** The table, with a note for each thing that a peer lacks. */
+/** Renders the matrix, with a footnote for each feature that a peer lacks. */
 export function markdown(features: readonly Feature[], measured: ReadonlyMap<string, Cells>): string {
   const notes: string[] = []
   const note = (text: string): number => {

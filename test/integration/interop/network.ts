@@ -11,8 +11,8 @@ const running = new Set<ChildProcess>()
 const directories: string[] = []
 
 /**
- * A router's namespace, joined to this one by four links: `both` and `ipv6` with room for many addresses of ours, and two
- * with link-local addresses only.
+ * A router's network namespace, joined to this one by four links. `both` and `ipv6` hold many speaker addresses, and the other
+ * two have only link-local addresses.
  */
 export interface Site {
   readonly namespace: string
@@ -21,16 +21,16 @@ export interface Site {
   readonly theirs: string
   readonly theirs6: string
   readonly theirs6Only: string
-  /** Names of the links, here and there. */
+  /** The interface names at both ends of each link. */
   readonly devices: Readonly<Record<LinkName, { readonly ours: string; readonly theirs: string }>>
-  /** One more address of ours on a link. */
+  /** Adds a speaker address to a link, and returns it. */
   address(link: "both" | "ipv6", family: "ipv4" | "ipv6"): string
 }
 
 export type LinkName = "both" | "ipv6" | "external" | "internal"
 const linkNames: readonly LinkName[] = ["both", "ipv6", "external", "internal"]
 
-/** 100.64.0.0/10 and fd00::/8 are for use inside a network: nobody's route is in the way. One /26 for each site. */
+/** Uses one /26 per site. 100.64.0.0/10 and fd00::/8 are for internal use, so they conflict with no other route. */
 export function addSite(): Site {
   const index = namespaces.length
   const { pid } = process
@@ -85,12 +85,12 @@ export function addSite(): Site {
   }
 }
 
-/** On the unnumbered links: the router's address, and ours. FRR does not take one for two neighbours. */
+/** The router's and the speaker's address on each unnumbered link. FRR needs a different one for each neighbour. */
 export const linkLocals = { external: ["fe80::2", "fe80::1"], internal: ["fe80::12", "fe80::11"] } as const
 
 function linkLocalOnly(namespace: string, link: keyof typeof linkLocals, { ours, theirs }: Site["devices"]["both"]) {
   const [there, here] = linkLocals[link]
-  // The kernel's own would be a second one, which a router that expects the first does not know.
+  // A kernel-generated link-local address would be a second one, which the router does not expect.
   for (const [netns, device, address] of [
     [[], ours, here],
     [["-n", namespace], theirs, there],
@@ -100,7 +100,7 @@ function linkLocalOnly(namespace: string, link: keyof typeof linkLocals, { ours,
   }
 }
 
-/** A program in the site's namespace. `ip netns exec` becomes the program, so the process is the program. */
+/** Starts a program in the site's namespace. `ip netns exec` execs it, so the child process is the program itself. */
 export function start({ namespace }: Site, command: string, args: readonly string[]): ChildProcess {
   const child = spawn("ip", ["netns", "exec", namespace, command, ...args], { stdio: "ignore" })
   running.add(child)
@@ -108,11 +108,11 @@ export function start({ namespace }: Site, command: string, args: readonly strin
   return child
 }
 
-/** What a program answers, run in the site's namespace. */
+/** Runs a command in the site's namespace and returns its output. */
 export const inside = ({ namespace }: Site, ...command: readonly string[]): string =>
   spawnSync("ip", ["netns", "exec", namespace, ...command], { encoding: "utf8" }).stdout
 
-/** All processes, namespaces and files that came from here. */
+/** Removes all processes, namespaces and files that this module created. */
 export function cleanUp(): void {
   for (const child of running) {
     child.kill("SIGCONT")

@@ -1,51 +1,54 @@
 import type { Family } from "../../../protocols/ip.ts"
 import type { Site } from "./network.ts"
 
-/** What one of our sessions is like, and what its router has to be set to for it. */
+/** The settings of a session, on the speaker and on the router. */
 export interface Variant {
   readonly families: readonly Family[]
   readonly over: Family
-  /** On the link without IPv4 addresses of ours; or without any but link-local ones, found by Router Advertisements. */
+  /**
+   * `ipv6`: the speaker has no IPv4 address on the link. `unnumbered`: it has only a link-local one, and uses Router
+   * Advertisements.
+   */
   readonly link?: "ipv6" | "unnumbered"
   readonly password?: string
   readonly ttlSecurity?: true
-  /** The router keeps our routes while we are away. */
+  /** The router keeps the speaker's routes during a restart. */
   readonly gracefulRestart?: true
   /** The router has no 4-octet AS numbers. */
   readonly fourOctetAs?: false
-  /** The router tries to connect as well. */
+  /** The router also initiates connections. */
   readonly dials?: true
-  /** We let it: as the only way, or one of two. */
+  /** The speaker accepts connections, either exclusively or in addition to connecting. */
   readonly listens?: "only" | "too"
   readonly bfd?: true
-  /** Other AS numbers than usual. */
+  /** Non-default AS numbers. */
   readonly ourAsn?: number
   readonly theirAsn?: number
-  /** Ours is not told the router's AS number, only whether it is the same. */
+  /** The speaker is configured with `internal` or `external` instead of the router's AS number. */
   readonly anyAsn?: true
-  /** Of the router. */
+  /** The router's hold time. */
   readonly holdSeconds?: number
-  /** Such a session makes sense one way only. */
+  /** The variant applies only to eBGP. */
   readonly only?: "external"
 }
 
-/** One neighbour of a router: our session with it, told apart by its address. */
+/** A session from the router's view, identified by the speaker's address. */
 export interface Neighbour extends Variant {
   readonly name: string
   readonly variant: string
   readonly internal: boolean
-  /** For an unnumbered one the names of the interface. */
+  /** For an unnumbered session, the interface name. */
   readonly ourAddress: string
   readonly theirAddress: string
   readonly ourAsn: number
   readonly theirAsn: number
-  /** Where it dials us. */
+  /** The speaker's port, to which the router connects. */
   readonly ourPort: number
-  /** Its own, of 256: prefixes are made of it. */
+  /** A unique index below 256, from which the prefixes are derived. */
   readonly index: number
 }
 
-/** What a router knows of a route. */
+/** A route in the router's table. */
 export interface SeenRoute {
   readonly nextHop: string
   /** `64512 64512`; empty from an internal peer. */
@@ -61,23 +64,23 @@ export interface SeenRoute {
 
 export type RouterName = "BIRD" | "FRR" | "GoBGP"
 
-/** A real router, in its namespace, with a neighbour for each of our sessions. */
+/** A real router in its own network namespace, with one neighbour per session. */
 export interface Router {
   readonly name: RouterName
   readonly site: Site
-  /** Why it cannot have such a neighbour, if so. */
+  /** Returns the reason if the router does not support the variant. */
   lacks(variant: Variant): string | undefined
   start(neighbours: readonly Neighbour[]): Promise<void>
-  /** Undefined: it has no such route. */
+  /** Returns undefined if the router has no such route. */
   route(prefix: string): SeenRoute | undefined
   count(family: Family): number
-  /** Asks for this neighbour's routes again. Absent: it has no command that sends a ROUTE-REFRESH. */
+  /** Sends a ROUTE-REFRESH to the neighbour. Omitted if the router has no command for it. */
   requestRefresh?(neighbour: Neighbour): void
-  /** Ends the session with the operator's words (RFC 8203). */
+  /** Closes the session with a Shutdown Communication (RFC 8203). */
   disable(neighbour: Neighbour, message: string): void
-  /** Everything it tells of this neighbour, as text. */
+  /** Returns the router's full output about the neighbour. */
   describe(neighbour: Neighbour): string
-  /** Whether its BFD session with this neighbour is up. */
+  /** Returns true if the router's BFD session with the neighbour is up. */
   bfdUp?(neighbour: Neighbour): boolean
   signal(signal: NodeJS.Signals): void
   stop(): Promise<void>

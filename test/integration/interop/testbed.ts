@@ -10,16 +10,16 @@ import { addSite } from "./network.ts"
 import type { Neighbour, Router, RouterName, SeenRoute } from "./router.ts"
 import { desiredPeer, keyOf, names, neighbourOf, routesOf, type VariantName, variants } from "./variants.ts"
 
-/** One session of ours with one router, as a feature's check sees it. */
+/** One session with one router, as passed to a feature's check. */
 export interface Session {
   readonly router: Router
   readonly neighbour: Neighbour
   readonly internal: boolean
   report(): SessionReport | undefined
   route(prefix: string): SeenRoute | undefined
-  /** Other routes than before, of this session alone. */
+  /** Replaces the routes of this session only. */
   readonly want: (...routes: readonly RouteGroup[]) => void
-  /** Waits; what is still missing after the bound is the failure. */
+  /** Waits for the condition. Fails with `what` after `boundMs`. */
   until(what: string, condition: () => boolean, boundMs?: number): Promise<void>
 }
 
@@ -35,8 +35,8 @@ export const pathOf = ({ router, neighbour }: Session) => ({
 })
 
 /**
- * Three routers and two speakers: graceful restart needs one of its own, whose thread is killed. Their threads, because
- * this one is blocked while a router is asked.
+ * Three routers and two speakers. Graceful restart needs its own speaker, whose thread is killed. The speakers run in worker
+ * threads, because router queries block this one.
  */
 export class Testbed {
   readonly routers: readonly Router[]
@@ -94,7 +94,7 @@ export class Testbed {
     return this.speakers[gracefulRestart ? "restart" : "main"]
   }
 
-  /** The whole set of peers and routes, as it is now. */
+  /** Sends the current set of peers and routes to a speaker. */
   publish(to: "main" | "restart"): void {
     const sessions = [...this.#sessions.values()]
     const mine = sessions.filter(({ neighbour }) => this.speakerOf(neighbour) === this.speakers[to])
@@ -116,7 +116,7 @@ export class Testbed {
     this.watchPaths()
   }
 
-  /** What is done once for all sessions, whichever of them comes to it first. */
+  /** Runs `act` once for all sessions, when the first one gets there. */
   once(what: string, act: () => Promise<void>): Promise<void> {
     const done = this.#done.get(what) ?? act()
     this.#done.set(what, done)
@@ -127,7 +127,7 @@ export class Testbed {
     return [...this.#sessions.values()].filter(({ neighbour }) => neighbour.variant === variant)
   }
 
-  /** BFD on the paths of the sessions that have it; what it says goes on to BGP. */
+  /** Starts BFD for the sessions that use it, and forwards its path states to BGP. */
   watchPaths(): void {
     const paths = this.all("bfd").map((session) => pathOf(session))
     const bgp = refTo<BgpCommand>("/speaker/bgp")
@@ -136,7 +136,7 @@ export class Testbed {
     )
   }
 
-  /** Undefined: the router has no such thing, or it makes no sense that way. */
+  /** Returns undefined if the router does not support the variant, or if the variant does not apply. */
   session(router: RouterName, variant: VariantName, internal: boolean): Session | string {
     const found = this.#sessions.get(`${router}_${variant}_${internal ? "internal" : "external"}`)
     if (found !== undefined) return found

@@ -7,7 +7,7 @@ const both = ["ipv4", "ipv6"] as const
 const plain: Variant = { families: ["ipv4"], over: "ipv4" }
 const password = "battery-staple"
 
-/** The sessions of the matrix; each exists to every router that can have it, external and internal. */
+/** The session variants of the matrix. Each is set up over eBGP and iBGP with every router that supports it. */
 export const variants = {
   plain,
   six: { families: ["ipv6"], over: "ipv6" },
@@ -40,14 +40,14 @@ export type VariantName = keyof typeof variants
 
 export const names = Object.keys(variants) as readonly VariantName[]
 
-/** Ours, below those that the system gives away; each peer of the same address needs its own. */
+/** The speaker's ports, below the ephemeral range. Peers with the same address need different ports. */
 let nextPort = 10_000 + ((process.pid * 32) % 20_000)
 
-/** Both sides have AS numbers of four octets. */
+/** Both sides have 4-octet AS numbers. */
 const ourAsn = 4_200_000_000
 const routerAsn = 4_200_000_001
 
-/** Undefined: there is no such session with this router. */
+/** Returns undefined if the variant does not apply to this router. */
 export function neighbourOf(
   router: Router,
   variant: VariantName,
@@ -79,7 +79,7 @@ function addresses(site: Site, { link, over }: Variant, internal: boolean) {
   return { ourAddress: site.address(link === "ipv6" ? "ipv6" : "both", over), theirAddress: theirs }
 }
 
-/** Our side of it. */
+/** Returns the speaker's settings for the session. */
 export function sessionOf({ site }: Router, one: Neighbour): SessionSettings {
   const { devices } = site
   const unnumbered = one.link === "unnumbered"
@@ -101,7 +101,7 @@ export function sessionOf({ site }: Router, one: Neighbour): SessionSettings {
   })
 }
 
-/** Prefixes of this neighbour alone: two that stay, two that may go. */
+/** Returns prefixes that are unique to the neighbour: two permanent ones, and two that tests may withdraw. */
 export const prefixesOf = ({ index }: Neighbour) => {
   const hex = index.toString(16)
   return {

@@ -131,7 +131,7 @@ live("fifty terminated workers leave no descriptor open", async (t) => {
   const eth0 = (await interfaces(wire.start(portProgram))).find(({ name }) => name === "eth0")
   const program = wire.start(terminations, "50", String(eth0?.index))
   const counted = await program.line<Record<string, number | boolean>>(({ kind }) => Boolean(kind), 300_000)
-  // Netlink, ARP, NDP, and UDP for the membership: four sockets that each worker left.
+  // Each worker leaves four sockets open: netlink, ARP, NDP, and UDP for the group membership.
   t.like(counted, { opened: true, leftByOne: 4, leftByLast: 4, reclaimed: 4 })
   t.is(counted["after"], counted["before"])
 })

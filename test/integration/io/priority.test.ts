@@ -19,7 +19,7 @@ interface Program {
   readonly reports: PriorityReport[]
 }
 
-/** The program of that kind on a node that is short of processors: one, which three others keep busy. */
+/** Runs the program on one CPU that three other processes keep busy. */
 function onBusyNode(t: ExecutionContext, what: "collect" | "spin" | "hang" | "nothing", busy = 3): Program {
   const script = fileURLToPath(new URL("./programs/priority-process.ts", import.meta.url))
   const hogs = Array.from({ length: busy }, () => onOne("timeout", "60", "sh", "-c", "while :; do :; done"))
@@ -47,7 +47,7 @@ live("real-time priority applies only to the requesting thread", async (t) => {
 live("garbage collection in a real-time thread does not starve a busy node", async (t) => {
   const program = onBusyNode(t, "collect")
   t.truthy(await until(() => find(program, "rested").length >= 25, 40_000))
-  // Of 300 ms in which there was nothing to do but to collect.
+  // CPU time within 300 ms in which garbage collection was the only work.
   const spun = find(program, "rested").filter(({ usedMs }) => usedMs > 150)
   t.deepEqual(spun, [])
 })

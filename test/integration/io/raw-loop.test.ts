@@ -7,7 +7,7 @@ import type { LoopCommand } from "./programs/loop-worker.ts"
 
 const test = requires(linux)
 
-/** A loop that waits would hold the process, whatever became of the test. */
+/** Starts the worker, and always terminates it because a waiting loop would keep the process alive. */
 function start(t: ExecutionContext): Worker {
   const worker = new Worker(new URL("./programs/loop-worker.ts", import.meta.url))
   t.teardown(() => worker.terminate())

@@ -83,7 +83,7 @@ live(
     )
     t.regex(await wire.onHost("ip", "route", "show", "table", "1000"), /^203\.0\.113\.0\/24 via inet6 2001:db8::1/m)
 
-    // From many ways to one and back; nothing else moves.
+    // Change from several gateways to one and back. Other routes are not affected.
     for (const gateways of [["2001:db8::2"], ["2001:db8::1", "2001:db8::2", "2001:db8::3"]]) {
       const changed = route("::/0", ...gateways)
       t.true((await apply({ kind: "set-route", route: changed })).every(({ ok }) => ok))
@@ -95,7 +95,7 @@ live(
       )
     }
 
-    // Someone else's route in the same table is none of ours.
+    // A foreign route in the same table is ignored.
     await wire.onHost("ip", "route", "add", "198.18.0.0/15", "via", "192.0.2.1", "table", "1000")
     const gone = [...wanted, route("198.18.0.0/15", "192.0.2.1")]
     const removed = await apply(...gone.map((one) => ({ kind: "remove-route", route: one }) as const))

@@ -9,7 +9,7 @@ import { requires } from "../../support/requires.ts"
 
 const test = requires(linux)
 
-/** What it came to within the time: connected, the error's code, or nothing. */
+/** Returns the result of a connection attempt within the time: connected, an error code, or none. */
 function tryTo(t: ExecutionContext, to: TcpTarget, withinMs: number): Promise<string> {
   const prepared = prepareTcp(to)
   if (!prepared.ok) return Promise.resolve(prepared.error.message)
@@ -88,7 +88,7 @@ for (const address of ["127.0.0.1", "::1"])
       if (!prepared.ok) throw new Error(prepared.error.message)
       const { socket } = prepared.value
       t.teardown(() => socket.destroy())
-      // The listener greets in the turn in which it is secured.
+      // The listener sends its greeting in the same event loop iteration in which it secures the socket.
       await new Promise((resolve) => {
         socket.once("data", resolve)
         socket.connect({ host: address, port })
@@ -101,7 +101,7 @@ for (const address of ["127.0.0.1", "::1"])
     const endMs = performance.now() + 10_000
     while (received.get(`${near}`) !== "hello" && performance.now() < endMs) await sleep(10)
     t.is(received.get(`${near}`), "hello")
-    // Sent before, and dropped: it has not arrived though the later one has.
+    // The earlier packet was dropped, because the later one has already arrived.
     t.is(received.get(`${far}`), "")
   })
 

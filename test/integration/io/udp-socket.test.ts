@@ -18,7 +18,7 @@ interface Got {
   readonly arrival: DatagramMetadata
 }
 
-/** On some port that is free now. */
+/** Binds a free port. */
 function listener(address: string, got: (it: Got) => void): { readonly socket: DatagramSocket; readonly port: number } {
   for (let tries = 0; tries < 100; tries++) {
     const free = 20_000 + ((process.pid * 37 + tries * 101) % 10_000)

@@ -4,7 +4,7 @@ import type { BGPAdvertisement, L2Advertisement, Pool, Snapshot } from "../../..
 import { type Ip, parseIp } from "../../../protocols/ip.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 
-/** Facts as a small cluster has them; each test says only what it is about. */
+/** Facts of a small cluster. Each test overrides only the fields that matter to it. */
 
 export const ip = (text: string): Ip => {
   const parsed = parseIp(text)

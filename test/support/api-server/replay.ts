@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 
-/** One exchange of a client with a real kube-apiserver, as it was recorded. */
+/** A recorded exchange between a client and a real kube-apiserver. */
 export interface Exchange {
   readonly command: string
   readonly request: {
@@ -23,14 +23,14 @@ type Tree = Record<string, unknown>
 const isTree = (value: unknown): value is Tree => typeof value === "object" && value !== null && !Array.isArray(value)
 
 /**
- * What stands for what: identifiers that a server chooses are different in every run. A pair once seen must come back as
- * the same pair, in both directions, so that "the resourceVersion stays" and "the nodePort stays" are still checked.
+ * Maps recorded identifiers to those of this run, because servers generate different ones each time. The mapping must stay
+ * one-to-one, so that "the resourceVersion stays" and "the nodePort stays" are still checked.
  */
 export class Counterparts {
   readonly #ours = new Map<string, string>()
   readonly #theirs = new Map<string, string>()
 
-  /** A complaint, or undefined when the pair fits what was seen before. */
+  /** Returns a mismatch message, or undefined if the pair is consistent with earlier ones. */
   pair(what: string, recorded: unknown, ours: unknown): string | undefined {
     const [left, right] = [`${what} ${String(recorded)}`, String(ours)]
     const known = this.#ours.get(left)
@@ -46,7 +46,7 @@ export class Counterparts {
     return this.#ours.get(`${what} ${String(recorded)}`)
   }
 
-  /** A recorded text with every known identifier replaced by ours. */
+  /** Replaces each known identifier in a recorded text by its counterpart. */
   translate(text: string): string {
     let result = text
     for (const [left, right] of this.#ours) {
@@ -65,7 +65,7 @@ const chosenName = /\b(gen-|s4\.)[b-z0-9]{5}\b/g
 const blurred = (text: string): string =>
   text.replaceAll(chosenName, "$1?").replaceAll(/too old resource version: \d+ \(\d+\)/g, "too old resource version")
 
-/** Compares a recorded body with ours. Returns the differences, each with its path. */
+/** Compares a recorded body with the embedded server's. Returns the differences, each with its path. */
 export function differences(recorded: unknown, ours: unknown, known: Counterparts): string[] {
   const out: string[] = []
   walk(recorded, ours, "", known, out)
@@ -107,7 +107,7 @@ function field(recorded: Tree, ours: Tree, key: string, path: string, known: Cou
     case "uid":
       return addDifference(known.pair("uid", a, b))
     case "resourceVersion":
-      // A list's version moves with writes that were not recorded; an object's moves with its own.
+      // A list's version also changes with unrecorded writes. An object's version changes only with its own.
       return recorded["uid"] === undefined ? undefined : addDifference(known.pair("version", a, b))
     case "nodePort":
     case "healthCheckNodePort":
@@ -120,7 +120,7 @@ function field(recorded: Tree, ours: Tree, key: string, path: string, known: Cou
       }
       break
     case "continue":
-      // Opaque: it has to be there when it was, and not when it was not.
+      // The value is opaque, so only its presence is compared.
       if ((a === "") === (b === "")) return undefined
       break
     case "clusterIPs":
@@ -137,7 +137,7 @@ function field(recorded: Tree, ours: Tree, key: string, path: string, known: Cou
   walk(a, b, here, known, out)
 }
 
-/** Accepted difference: the documentation text of built-in columns is in our own words. */
+/** Accepted difference: the descriptions of built-in columns are worded differently. */
 function columns(recorded: readonly Tree[], ours: readonly Tree[], path: string, out: string[]): void {
   const custom = (column: Tree) => String(column["description"]).startsWith("Custom resource definition column")
   const shown = (all: readonly Tree[], models: readonly Tree[]) =>
@@ -172,7 +172,7 @@ function cells(
     out.push(`${path}: ${recorded.length} cells were recorded, ours are ${ours.length}`)
 }
 
-/** The latest moment that a recorded answer mentions, in ms; undefined when it mentions none. */
+/** Returns the latest timestamp in a recorded response, in ms, or undefined if it has none. */
 export function latestTime(value: unknown): number | undefined {
   const found = [...JSON.stringify(value).matchAll(/"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ)"/g)].map((match) =>
     Date.parse(match[1] ?? ""),

@@ -14,8 +14,8 @@ export const ip = (text: string): Ip => {
 }
 
 /**
- * Seen on a veth pair between two Linux 6.18 hosts, 02:00:00:00:00:0a (10.9.0.1) and …:0b (10.9.0.2), with
- * `tcpdump -xx`: requests from Habets' arping 2.x and a reply of the kernel.
+ * Captured with `tcpdump -xx` on a veth pair between two Linux 6.18 hosts, 02:00:00:00:00:0a (10.9.0.1) and …:0b (10.9.0.2):
+ * requests from Habets' arping 2.x and a reply from the kernel.
  */
 export const captured = {
   request: `ffff ffff ffff 0200 0000 000a 0806 0001 0800 0604 0001 0200 0000 000a 0a09 0001

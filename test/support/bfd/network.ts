@@ -13,7 +13,7 @@ export const address = {
   client: "192.0.2.1",
   host6: "2001:db8::2",
   client6: "2001:db8::1",
-  /** Behind the client, which forwards. */
+  /** A host behind the client, which forwards to it. */
   far: "198.51.100.2",
 } as const
 
@@ -61,7 +61,7 @@ export class Network {
     ip("-n", this.wire.client, "link", "set", "eth0", state)
   }
 
-  /** The session as the latest report has it. */
+  /** Returns the session from the latest report. */
   session(id: BfdSessionId): BfdSessionReport | undefined {
     return this.report()?.sessions.find(({ key }) => key === bfdKey(id))
   }
@@ -84,14 +84,14 @@ export class Network {
   }
 
   /**
-   * Up, and some seconds old. In its first second a thread's code is still being compiled, by helpers that a busy machine
-   * may not run for longer than three intervals.
+   * Waits until the session has been up for some seconds. In its first second, a thread's code is still being compiled by
+   * helper threads, which a busy machine can delay by more than three intervals.
    */
   settled(id: BfdSessionId, packets = 80): Promise<BfdSessionReport> {
     return this.reached(id, ({ state, counters }) => state === "up" && counters.controlPacketInput > packets, 60_000)
   }
 
-  /** `protocol`: lines inside of the protocol BFD; `beside`: other protocols. */
+  /** Starts BIRD. `protocol` has lines for its `protocol bfd` block, and `extraConfig` has other protocols. */
   async bird(where: "client" | "far", protocol: string, extraConfig = ""): Promise<Bird> {
     const at = (name: string): string => path.join(this.#directory, `${where}-${name}`)
     writeFileSync(at("bird.conf"), configurationOf(protocol) + extraConfig)
@@ -114,7 +114,7 @@ export class Network {
     const at = (name: string): string => path.join(directory, name)
     writeFileSync(at("frr.conf"), `${configuration.join("\n")}\n`)
     writeFileSync(at("empty.conf"), "")
-    // The daemons become the user frr.
+    // The daemons switch to the user frr.
     execFileSync("chmod", ["755", this.#directory])
     execFileSync("chown", ["-R", "frr:frrvty", directory])
     const common = ["--vty_socket", directory, "-z", at("zserv"), "-A", "127.0.0.1", "-P", "0"]
@@ -139,7 +139,7 @@ export class Network {
     if (!(await until(() => vtysh("show bfd peers").includes("BFD Peers")))) throw new Error("no bfdd")
     if (bgp !== undefined) {
       writeFileSync(at("bgpd.conf"), `${bgp.join("\n")}\n`)
-      // `-n`: not in a namespace of zebra's. `-S`: as the user it is.
+      // `-n` disables kernel route installation, and `-S` keeps the current user.
       this.#router(where, `${frr}/bgpd`, ...common, "-n", "-S", "-i", at("bgpd.pid"), "-f", at("bgpd.conf"))
       if (!(await until(() => vtysh("show bgp summary json").includes("{")))) throw new Error("no bgpd")
     }
@@ -159,7 +159,7 @@ export class Network {
       try {
         process.kill(pid, "SIGCONT")
       } catch {
-        // It has ended by itself.
+        // The process has already exited.
       }
     }
     await this.wire.down()

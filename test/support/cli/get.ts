@@ -1,6 +1,6 @@
 import http from "node:http"
 
-/** One GET on a connection of its own. */
+/** Sends one GET on a new connection. */
 export function get(where: http.RequestOptions, at: string): Promise<{ status: number; body: string }> {
   return new Promise((resolve, reject) => {
     http

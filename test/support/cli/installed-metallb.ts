@@ -7,9 +7,9 @@ import { installNamespace, machines, pool, resource, service } from "./small-clu
 interface Ways {
   /** The speaker's METALLB_BGP_TYPE. */
   readonly bgp?: string
-  /** By Helm, with these values; absent: by manifests. */
+  /** The Helm values. Omit for an installation from manifests. */
   readonly values?: JsonObject
-  /** By MetalLB's chart, and not by Helm. */
+  /** Rendered from MetalLB's chart, but not installed by Helm. */
   readonly rendered?: boolean
   readonly version?: string
   /** Fields of the speaker's container. */
@@ -33,7 +33,7 @@ const workload = (kind: string, container: JsonObject, metadata: JsonObject, pod
   },
 })
 
-/** As Helm stores it: JSON, gzip, base64, and the base64 of every Secret. */
+/** Encodes a release as Helm stores it: JSON, gzip and base64, inside the Secret's own base64. */
 function helmRelease(name: string, version: number, status: string, record: JsonObject): JsonObject {
   const release = { name, version, ...record }
   const text = gzipSync(JSON.stringify(release)).toString("base64")

@@ -9,11 +9,11 @@ export interface PodGateway {
   readonly url: string
   /** Every request, as `METHOD path?query`. */
   readonly requests: string[]
-  /** `POD/CONTAINER`, with `/previous` for the one before → its log. */
+  /** Logs by `POD/CONTAINER`, with the suffix `/previous` for the previous container. */
   readonly logs: Map<string, string | Buffer>
-  /** Pod → the Unix socket of what runs in it, for ports forwarded to it. */
+  /** The Unix socket that serves each Pod's forwarded ports. */
   readonly forwards: Map<string, string>
-  /** Pod → the same, for the proxy. */
+  /** The Unix socket that serves each Pod's proxy requests. */
   readonly proxied: Map<string, string>
   readonly close: () => Promise<void>
 }
@@ -93,7 +93,10 @@ export async function podGateway(apiUrl: string, token: string): Promise<PodGate
 
 const acceptMagic = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 
-/** Kubernetes' `v4.channel.k8s.io` over a WebSocket (RFC 6455): channel 0 data, 1 errors, each begun with the port. */
+/**
+ * Implements Kubernetes' `v4.channel.k8s.io` over a WebSocket (RFC 6455). Channel 0 has data and channel 1 has errors. Each
+ * starts with the port.
+ */
 function forward(socket: Duplex, request: http.IncomingMessage, target: net.Socket): void {
   const key = request.headers["sec-websocket-key"] ?? ""
   const accept = createHash("sha1").update(`${key}${acceptMagic}`).digest("base64")
@@ -130,7 +133,7 @@ function frame(payload: Buffer): Buffer {
   return Buffer.concat([head, payload])
 }
 
-/** One masked frame of a client, or undefined while it is not complete. */
+/** Decodes one masked client frame. Returns undefined if it is incomplete. */
 function unframe(bytes: Buffer) {
   if (bytes.length < 2) return undefined
   const short = (bytes[1] ?? 0) & 0x7f

@@ -3,7 +3,7 @@ import type { Manifest } from "../../../admin/manifests/parse.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
-/** Objects as an API server shows them, for plans and explanations. */
+/** API objects for tests of plan and explain. */
 
 export const installNamespace = "metallb-system"
 export const options = { installNamespace, loadBalancerClass: "" }

@@ -1,7 +1,7 @@
 import { gunzipSync } from "node:zlib"
 import tar from "tar-stream"
 
-/** An archive of `troupe collect`: name without the archive's directory → content. */
+/** Unpacks an archive of `troupe collect`. Returns the contents by name, without the top directory. */
 export async function unpacked(archive: Buffer): Promise<ReadonlyMap<string, string>> {
   const files = new Map<string, string>()
   const extract = tar.extract()

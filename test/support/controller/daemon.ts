@@ -10,21 +10,21 @@ export interface Daemon {
   readonly child: ChildProcess
   readonly ended: Promise<number | null>
   readonly lines: () => readonly Readonly<Record<string, unknown>>[]
-  /** What it answers on its debug socket; undefined while it does not. */
+  /** Sends a GET to the debug socket. Returns undefined if the daemon does not respond. */
   readonly debugGet: (path: string) => Promise<string | undefined>
 }
 
 export interface DaemonOptions {
-  /** Where its debug socket is, by the daemon's name. */
+  /** The directory of the debug socket, which is named after the daemon. */
   readonly directory: string
   readonly name: string
   readonly program: "controller" | "speaker"
-  /** Network namespace to run in; absent: this one. */
+  /** The network namespace to run in. Defaults to the current one. */
   readonly networkNamespace?: string
   readonly args: readonly string[]
 }
 
-/** The real program, as a Pod would run it; whoever starts it ends it. */
+/** Starts the real daemon as a Pod would. The caller must stop it. */
 export function startDaemon({ directory, name, program, networkNamespace, args }: DaemonOptions): Daemon {
   const socketPath = path.join(directory, `${name}.sock`)
   const own = ["--port=0", "--health-probe-port=0", `--debug-socket=${socketPath}`]

@@ -10,16 +10,16 @@ import { type Daemon, startDaemon } from "./daemon.ts"
 export const namespace = "metallb-system"
 
 /** An API server in this process, and real controller processes against it. */
-export interface Stage {
+export interface ControllerFixture {
   readonly api: EmbeddedApi
   readonly directory: string
   readonly kubeconfig: (server?: string) => string
   readonly controller: (name: string, ...args: readonly string[]) => Daemon
-  /** Ends what was started, by its process id. */
+  /** Stops all processes that were started, by PID. */
   readonly close: () => Promise<void>
 }
 
-export async function stage(): Promise<Stage> {
+export async function stage(): Promise<ControllerFixture> {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-controllers-"))
   const api = await startEmbeddedApi({ listen: [{}], definitions, conversions })
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
@@ -79,7 +79,7 @@ interface Served {
   readonly status?: { readonly loadBalancer?: { readonly ingress?: readonly { readonly ip?: string }[] } }
 }
 
-/** Service → address, empty for none. */
+/** Returns each Service's address, or an empty string if it has none. */
 export function addresses(api: EmbeddedApi): ReadonlyMap<string, string> {
   const services = api.objects.list("v1", "Service", "default") as unknown as Served[]
   return new Map(
@@ -89,8 +89,8 @@ export function addresses(api: EmbeddedApi): ReadonlyMap<string, string> {
   )
 }
 
-/** Addresses that two Services have. */
-export function doubles(api: EmbeddedApi): readonly string[] {
+/** Returns the addresses that are assigned to two Services. */
+export function duplicates(api: EmbeddedApi): readonly string[] {
   const all = [...addresses(api).values()].filter((address) => address !== "")
   return all.filter((address, i) => all.indexOf(address) !== i)
 }

@@ -1,6 +1,6 @@
 import type { DashboardContent } from "../../../ui/web/server.ts"
 
-/** Of a cluster of which nothing is known. */
+/** The content for a cluster without any data. */
 export const noContent: DashboardContent = {
   model: async () => undefined,
   explanation: () => undefined,

@@ -19,7 +19,7 @@ const startMs = Date.UTC(2026, 0, 1)
 
 interface Layer2Thread {
   readonly to: ActorRef<MonitoredNodesReport> | undefined
-  /** By node that has answered: the questions that it left unanswered since. */
+  /** For each node that has ever replied, the number of unanswered requests since its last reply. */
   readonly missed: Map<string, number>
 }
 
@@ -39,8 +39,8 @@ export interface Fence {
 }
 
 /**
- * Nodes on simulated machines, each with the actor that watches others, and the controller's actor that decides. Beside them a
- * Kubernetes that finds a dead node after 40 s, and takes it back when its kubelet is heard again.
+ * Simulates nodes that run the node watch actor, and the controller's dead-node actor. The simulated Kubernetes marks a dead
+ * node after 40 s, and marks it ready again when its kubelet reports.
  */
 export async function fleet(
   seed: number,
@@ -64,7 +64,7 @@ export async function fleet(
   }
   const together = (a: string, b: string) => machine(a).side === machine(b).side
   const reachesApi = (name: string) => machine(name).side === 0 && !apiAway && !areWritesStalled
-  /** The kernel answers. */
+  /** Returns true if the machine's kernel replies. */
   const answers = ({ state }: Machine) => state !== "off" && state !== "hung"
 
   const gossip = (self: string): Actor<null, null, GossipCommand> => ({
@@ -82,8 +82,8 @@ export async function fleet(
   })
 
   /**
-   * ARP: each node asks all others ten times a second. The real thread finds a leader silent about as fast as this one with
-   * `missedUntilSilent` 2. For other nodes it is slower.
+   * Each node sends ARP requests to all others ten times a second. With `missedUntilSilent` 2, this detects a silent leader
+   * about as fast as the real thread, which is slower for other nodes.
    */
   const layer2 = (self: string): Actor<null, Layer2Thread, Layer2Command | { readonly kind: "ask" }> => ({
     kind: "layer2",
@@ -192,7 +192,7 @@ export async function fleet(
       simulator.network.kill(name)
       setState(name, "off")
     },
-    /** `machine`: as a virtual machine that is moved. `process`: as after SIGSTOP of all processes. */
+    /** `machine` pauses it as in a virtual machine migration. `process` acts like SIGSTOP of all processes. */
     pause(name: string, what: "machine" | "process") {
       simulator.network.pause(name, what)
       setState(name, what === "machine" ? "hung" : "process-stopped")
@@ -207,7 +207,7 @@ export async function fleet(
       else if (state !== "on") startSpeaker(name)
       setState(name, "on")
     },
-    /** Sides by node; those not named are on side 0, with the API server. */
+    /** Partitions the network. Nodes that `sides` omits are on side 0, with the API server. */
     cut(sides: ReadonlyMap<string, number>) {
       simulator.network.heal()
       for (const [name, machine] of machines) {

@@ -7,7 +7,7 @@ import { until } from "../session/system.ts"
 const run = (...command: readonly [string, ...string[]]): string =>
   execFileSync(command[0], command.slice(1), { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] })
 
-/** Plain data, so that a process in the node's namespace can be given it. */
+/** Plain data, so that it can be passed to a process in the node's namespace. */
 export interface Site {
   /** Network namespaces. */
   readonly node: string
@@ -74,7 +74,7 @@ protocol bgp node { local 192.0.2.254 as 64600; neighbor 192.0.2.1 as 64512; err
 export const routeAt = ({ routerControl }: Site, prefix: string): string =>
   spawnSync("birdc", ["-s", routerControl, "show", "route", prefix, "all"], { encoding: "utf8" }).stdout
 
-/** All prefixes that the router has, in order. */
+/** Returns the router's prefixes, sorted. */
 export const routesAt = ({ routerControl }: Site): readonly string[] =>
   [...spawnSync("birdc", ["-s", routerControl, "show", "route"], { encoding: "utf8" }).stdout.matchAll(/^\S+\/\d+/gm)]
     .map(([prefix]) => prefix)

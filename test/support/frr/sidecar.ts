@@ -14,11 +14,11 @@ export interface FrrSidecar {
   readonly files: ReloaderFiles
   /** Returns the log of the host and the reloader. */
   readonly output: () => string
-  /** Ends both. FRR goes on. */
+  /** Stops the host and the reloader. FRR keeps running. */
   readonly stop: () => Promise<void>
 }
 
-/** A speaker's side of the FRR of that site, with the reloader between them. No line of a user is read yet. */
+/** Starts the speaker's FRR host and the reloader for the site's FRR, without any user configuration. */
 export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
   const files = reloaderFiles(site.shared)
   const { command, args } = frrReloader(site.shared, site.frrDirectory)

@@ -1,6 +1,6 @@
 /**
- * One gossip node as a process, for tests that kill it: `node node.ts '<GossipConfig as JSON>' [thread]`. Standard input
- * takes a command a line: `peers ADDRESS…`, `leave`, `counters`. Standard output answers in JSON, a line each.
+ * Runs one gossip node as a process, for tests that kill it: `node node.ts '<GossipConfig as JSON>' [thread]`. It reads one
+ * command per line (`peers ADDRESS…`, `leave`, `counters`) and prints JSON lines.
  */
 import { createInterface } from "node:readline"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"

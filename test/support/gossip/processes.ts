@@ -7,19 +7,19 @@ import { fileURLToPath } from "node:url"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"
 import type { GossipCounters, Member } from "../../../cluster/messages.ts"
 
-/** A node of the ring in a process of its own: ours, or the real library's. */
+/** A ring member in a separate process, running either Troupe or memberlist. */
 export interface Peer {
   readonly name: string
   readonly address: string
   port: number
-  /** Who is a member in its eyes, alive or suspect. */
+  /** Returns the members that this node considers alive or suspect. */
   members(): string[]
-  /** When it saw that one go for the last time, as Date.now() has it; undefined: never. */
+  /** Returns when this node last saw the member die or leave, in Unix milliseconds, or undefined if never. */
   departureMs(name: string): number | undefined
   join(other: Peer): void
   leave(): void
   kill(): void
-  /** Ends in order, as its standard input does. */
+  /** Stops the node gracefully by closing its standard input. */
   end(): Promise<void>
   readonly log: string[]
 }
@@ -66,13 +66,13 @@ function ending(child: ChildProcessWithoutNullStreams): Pick<Peer, "kill" | "end
   }
 }
 
-export interface OurPeer extends Peer {
+export interface TroupePeer extends Peer {
   readonly seen: Member[]
   states(): Record<string, string>
   counters(): Promise<GossipCounters>
 }
 
-export async function startOurs(config: GossipConfig, thread = false): Promise<OurPeer> {
+export async function startTroupe(config: GossipConfig, thread = false): Promise<TroupePeer> {
   const log: string[] = []
   const gone = new Map<string, number>()
   let seen: Member[] = []
@@ -94,7 +94,7 @@ export async function startOurs(config: GossipConfig, thread = false): Promise<O
     }
     seen = next
   })
-  const peer: OurPeer = {
+  const peer: TroupePeer = {
     name: config.name,
     address: config.bindAddress,
     port: config.bindPort,
@@ -122,7 +122,7 @@ export async function startOurs(config: GossipConfig, thread = false): Promise<O
   return peer
 }
 
-export async function startReal(
+export async function startMemberlist(
   binary: string,
   name: string,
   address: string,
@@ -157,7 +157,7 @@ export async function startReal(
   }
 }
 
-/** Waits for what is to come true; the bound is far above what a slow machine needs. */
+/** Waits for the condition. The timeout is generous, for slow machines. */
 export async function until(condition: () => boolean, otherwise: () => string, withinMs = 30_000): Promise<void> {
   const endMs = performance.now() + withinMs
   while (!condition()) {
@@ -168,8 +168,8 @@ export async function until(condition: () => boolean, otherwise: () => string, w
 
 const go = process.env["GO"] ?? "go"
 
-/** Builds the real node; the binary is removed with `remove`. */
-export function buildReal(): { readonly binary: string; remove(): void } {
+/** Builds the memberlist program. `remove` deletes the binary. */
+export function buildMemberlist(): { readonly binary: string; remove(): void } {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-memberlist-"))
   const binary = path.join(directory, "peer")
   const source = fileURLToPath(new URL("./memberlist", import.meta.url))

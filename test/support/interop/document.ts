@@ -2,10 +2,10 @@ import { readFileSync, writeFileSync } from "node:fs"
 
 const file = new URL("../../../docs/bgp.md", import.meta.url)
 
-/** A table of `docs/bgp.md` between two marks of its name. */
+/** A table of `docs/bgp.md`, delimited by two markers with its name. */
 type Table = "matrix" | "fields"
 
-/** `TROUPE_WRITE_DOCS=1`: what was measured becomes what the document says. */
+/** With `TROUPE_WRITE_DOCS=1`, tests write their results to the document. */
 export const writing = process.env["TROUPE_WRITE_DOCS"] === "1"
 
 function parts(name: Table): readonly [before: string, table: string, after: string] {

@@ -7,18 +7,18 @@ import { promisify } from "node:util"
 const run = promisify(execFile)
 
 export interface Program {
-  /** One JSON value a line, as the program wrote them so far. */
+  /** The JSON lines that the program has printed so far. */
   readonly lines: unknown[]
   readonly pid: number
   send(command: unknown): void
-  /** The first line so far or to come that fits. */
+  /** Returns the first past or future line that matches. */
   line<T>(fits: (line: T) => boolean, withinMs?: number): Promise<T>
   stop(): Promise<void>
 }
 
 /**
- * Two hosts on a wire: `host` with the program under test and `client`, joined by a veth pair named `eth0` in both. The
- * names carry the process id, so that test files run side by side.
+ * Two network namespaces, `host` with the program under test and `client`, joined by a veth pair named `eth0` in both. The
+ * names include the process ID, so that test files can run in parallel.
  */
 export class Wire {
   readonly host: string
@@ -37,7 +37,7 @@ export class Wire {
     for (const namespace of [this.host, this.client]) {
       ip("netns", "add", namespace)
       ip("-n", namespace, "link", "set", "lo", "up")
-      // No waiting for duplicate address detection: link-local addresses are there at once.
+      // Disable duplicate address detection, so that link-local addresses are usable at once.
       execFileSync("ip", ["netns", "exec", namespace, "sysctl", "-qw", "net.ipv6.conf.default.accept_dad=0"])
     }
     this.plug()
@@ -49,7 +49,7 @@ export class Wire {
     ip("-n", this.client, "addr", "add", "2001:db8::1/64", "dev", "eth0", "nodad")
   }
 
-  /** The pair of interfaces, as after `unplug` or at first; both up. */
+  /** Creates the veth pair and sets both ends up. */
   plug(): void {
     const [host, client] = [this.host, this.client]
     const peer = ["peer", "name", "eth0", "address", Wire.clientMac, "netns", client]
@@ -66,7 +66,7 @@ export class Wire {
     for (const namespace of [this.host, this.client]) spawnSync("ip", ["netns", "del", namespace])
   }
 
-  /** What the command printed; rejected when it failed. */
+  /** Runs a command on the host and returns its output. Rejects if it fails. */
   onHost = (...command: readonly string[]): Promise<string> => inside(this.host, command)
   onClient = (...command: readonly string[]): Promise<string> => inside(this.client, command)
   /** Runs a command on the client and returns its output, even if it fails. */
@@ -79,14 +79,14 @@ export class Wire {
     }
   }
 
-  /** A TypeScript program in the host's namespace that takes JSON lines and gives JSON lines. */
+  /** Starts a TypeScript program in the host's namespace that reads and prints JSON lines. */
   start(script: URL, ...args: readonly string[]): Program {
     const program = startInside(this.host, [process.execPath, script.pathname, ...args])
     this.#programs.push(program)
     return program
   }
 
-  /** Any command in the client's namespace; its output lines come as strings. */
+  /** Starts a command in the client's namespace. Its output lines are strings. */
   watch(...command: readonly string[]): Program {
     const program = startInside(this.client, command)
     this.#programs.push(program)
@@ -132,7 +132,7 @@ function parsed(line: string): unknown {
   }
 }
 
-/** The first value that is not undefined and not false, or undefined when the time is over. */
+/** Returns the first value that is neither undefined nor false, or undefined after the timeout. */
 export async function until<T>(check: () => T | Promise<T>, withinMs = 15_000): Promise<T | undefined> {
   const endMs = performance.now() + withinMs
   do {

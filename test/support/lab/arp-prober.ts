@@ -1,6 +1,6 @@
-// Asks by ARP, every so many milliseconds, who has an address, and prints a line whenever the answer is another MAC's.
-// `node prober.ts INTERFACE ADDRESS EVERY_MS`, in the client's network namespace. Times are CLOCK_MONOTONIC, which all
-// processes of a machine share.
+// Sends ARP requests for an address at an interval, and prints a line whenever the replying MAC changes: `node arp-prober.ts
+// INTERFACE ADDRESS EVERY_MS`, in the client's network namespace. Times are CLOCK_MONOTONIC, which all processes of a machine
+// share.
 import { packetPort } from "../../../io/packet-port.ts"
 import { createRawLoop } from "../../../io/raw-loop.ts"
 import { arpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"

@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import type { Lab } from "../../../lab/lab.ts"
 
-/** CLOCK_MONOTONIC, as the prober has it. */
+/** Returns CLOCK_MONOTONIC in milliseconds, as the prober uses it. */
 export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6
 
 export interface Change {

@@ -1,6 +1,6 @@
-// HTTP requests to one address, each over a TCP connection of its own, at a steady rate; prints what became of them when its
-// standard input ends. `node requests.ts ADDRESS PER_SECOND TIMEOUT_MS`, in the client's network namespace.
-// The program prints an empty line when the first request is answered.
+// Sends HTTP requests to one address at a steady rate, each on a new TCP connection: `node requests.ts ADDRESS PER_SECOND
+// TIMEOUT_MS`, in the client's network namespace. It prints an empty line after the first response, and the results when
+// standard input ends.
 import net from "node:net"
 
 const [address = "", perSecond = "200", timeout = "1000"] = process.argv.slice(2)
@@ -8,20 +8,20 @@ const timeoutMs = Number(timeout)
 
 export interface Outcome {
   readonly requests: number
-  /** Not answered, whatever the reason; without `cut`. */
+  /** Requests that failed for any reason, excluding `cut`. */
   readonly failed: number
   /**
-   * Reset: the connection was open while the address moved, and the node that has it now knows nothing of it. No order of
-   * announcements helps against that. (A node where nobody listens would refuse.)
+   * Connections that were reset because they were open while the address moved, so that the new node did not know them. No
+   * order of announcements can prevent this. A node without a listener would refuse the connection instead.
    */
   readonly cut: number
   /** Failure counts by reason. */
   readonly failures: Readonly<Record<string, number>>
-  /** Of those that were answered. */
+  /** The latency of the slowest successful request. */
   readonly slowestMs: number
-  /** The longest time in which no request came back answered. */
+  /** The longest gap between two successful responses. */
   readonly maxGapMs: number
-  /** How late this program's own timer was at most: the gap says nothing of the network below that. */
+  /** The maximum delay of this program's own timer. A smaller gap says nothing about the network. */
   readonly lateMs: number
   /** The responding nodes, in order of their first response. */
   readonly by: Readonly<Record<string, number>>
@@ -77,7 +77,7 @@ function finish(): void {
   process.stdout.write(`${JSON.stringify(outcome)}\n`, () => process.exit(0))
 }
 
-// A timer that is a little late makes up for it; after a long sleep a burst would only overrun the servers.
+// Catch up after a slightly late timer, but not after a long pause, when a burst would overload the servers.
 const everyMs = 1000 / Number(perSecond)
 const maxConcurrent = 10
 let dueMs = performance.now()

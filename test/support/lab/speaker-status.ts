@@ -3,7 +3,7 @@ import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { Lab } from "../../../lab/lab.ts"
 import { debugSocket } from "../../../admin/connect/local-labs.ts"
 
-/** Undefined: it does not answer. */
+/** Returns undefined if the speaker does not respond. */
 export function debugStatus(lab: Lab, node: string): Promise<ReturnType<typeof read>> {
   return new Promise((resolve) => {
     const request = http.request(

@@ -24,13 +24,13 @@ import { poolNamed } from "../configuration.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 
 /**
- * Whole speakers on simulated machines: real gossip, the real announcer and the real packet actors, on one segment with
- * a client that asks by ARP.
+ * Runs whole speakers on simulated machines, with real gossip, announcer and layer 2 actors. They share one segment with an
+ * ARP client.
  */
 const named = ["alpha", "bravo", "charlie", "delta", "echo"]
 export const hostNames = (size: number): readonly string[] =>
   Array.from({ length: size }, (_, i) => named[i] ?? `node-${String(i + 1).padStart(2, "0")}`)
-/** With alpha, bravo and charlie it is led by charlie, and bravo comes next. */
+/** With alpha, bravo and charlie, the leader is charlie and the standby is bravo. */
 export const web = ip("192.0.2.10")
 const pool6 = "2001:db8::/112"
 
@@ -44,29 +44,29 @@ export interface Options {
   readonly hosts?: number
   readonly loss?: number
   readonly addresses?: readonly Ip[]
-  /** Hosts whose speaker is like MetalLB's: it says nothing of itself and does not listen. */
+  /** Hosts whose speaker behaves like MetalLB's, without node meta or heartbeats. */
   readonly plainHosts?: readonly string[]
   readonly liveness?: boolean
-  /** False: there is none, and every node of the cluster counts. */
+  /** If false, gossip is off and every node of the cluster is a candidate. */
   readonly gossip?: boolean
-  /** Speakers report nodes that are silent. */
+  /** Speakers report silent nodes. */
   readonly nodeWatch?: true
-  /** The hosts have link-local addresses, and there is a pool of IPv6. */
+  /** The hosts have link-local addresses, and there is an IPv6 pool. */
   readonly ipv6?: boolean
-  /** What a host's environment is, where it is not the simulator's alone. */
+  /** Wraps the simulator's environment for a host. */
   readonly environmentOf?: (host: string, environment: Environment) => Environment
-  /** Of `troupe.dev/election-policy` on the one L2Advertisement. */
+  /** The value of `troupe.dev/election-policy` on the L2Advertisement. */
   readonly policy?: string
   /** Further addresses of a host's interface. */
   readonly extra?: Readonly<Record<string, readonly string[]>>
   /** Returns the second interface of the host with this number, counted from 1. */
   readonly secondInterface?: (host: number) => SimulatedInterface
   readonly layer2?: Layer2Config
-  /** Of its gossip; those with another are in another ring. */
+  /** Returns the host's gossip key. Hosts with different keys form separate rings. */
   readonly keyOf?: (host: string) => string
-  /** What each speaker is given as its witness, on the clock of the simulation. */
+  /** Returns each speaker's witness, which uses the simulation's clock. */
   readonly witness?: (nowMs: () => number) => SpeakerConfig["witness"]
-  /** Where a host writes down what happens. Absent: nowhere. */
+  /** Returns the host's history files. Omit to record no history. */
   readonly history?: (host: string) => HistoryFiles
 }
 
@@ -199,7 +199,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const answer = pending && (await sim.settle(pending, { withinMs: 2000 }))
     return answer?.ok === true ? answer.value : undefined
   }
-  /** The answer to an orderly shutdown, once the program has ended; somebody has to let time go by. */
+  /** Shuts the speaker down gracefully, and resolves when it has exited. The caller must advance virtual time. */
   const leave = async (host: string): Promise<void> => {
     const system = systems.get(host)
     if (system === undefined) throw new Error(`${host} does not run`)
@@ -228,16 +228,16 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     start,
     status,
     addressOf,
-    /** Gossip of that host reaches nobody, in neither direction; frames do. */
+    /** Blocks the host's gossip in both directions. Frames still pass. */
     cutGossip: (host: string) => void cut.add(host),
     mendGossip: () => cut.clear(),
     logged: (event: string) => lines.filter(({ fields }) => fields["event"] === event),
-    /** All are up, know each other and listen. */
+    /** Waits until all speakers are up, have joined the ring and are monitoring. */
     async settled() {
       for (const host of hosts) start(host)
       await sim.runFor(6000)
     },
-    /** Until exactly that host answers for the address, asked again and again; gives the time. */
+    /** Sends requests until only `host` answers for the address. Returns the elapsed time. */
     async answeredBy(host: string, withinMs: number, address = web): Promise<number> {
       const fromMs = sim.nowMs()
       while (sim.nowMs() - fromMs < withinMs) {
@@ -260,7 +260,7 @@ const idle: Actor<unknown, unknown, { readonly kind: string }> = {
   },
 }
 
-/** The environment of a machine with a firewall between its gossip port and those addresses. */
+/** Returns an environment with a firewall between the gossip port and the matching addresses. */
 function cutOff(environment: Environment, isCut: (address: string) => boolean): Environment {
   const { network } = environment
   return {
@@ -303,7 +303,7 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
   const socket = opened.value
   return {
     mac: link.mac,
-    /** Everybody who answers one question, within 10 ms. */
+    /** Returns all hosts that reply to one request within 10 ms. */
     async resolve(address: Ip, sim: { runFor(ms: number): Promise<void> }): Promise<readonly string[]> {
       answers = []
       requested = address
@@ -311,7 +311,7 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
       await sim.runFor(10)
       return answers
     },
-    /** As a host that was given the same address by mistake. */
+    /** Claims the address, like a misconfigured host. */
     claim(address: Ip) {
       for (const frame of gratuitousFrames(link.mac, address)) socket.send(frame)
     },

@@ -20,7 +20,7 @@ export interface ModelOptions {
   readonly liveness?: boolean
   readonly conflictPolicy?: "defend" | "cease"
   readonly switch?: SwitchOptions
-  /** One way. */
+  /** The range of the one-way delay. */
   readonly delayMs?: readonly [number, number]
   readonly loss?: number
   /** Gossip uses another segment, which faults of this one do not affect. */

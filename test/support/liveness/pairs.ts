@@ -9,7 +9,7 @@ const setProcess = (node: ModelNode, isRunning: boolean) => {
   else node.stop()
 }
 
-/** Each function begins or ends a fault of one node. */
+/** Each function starts or ends a fault of one node. */
 const faults = {
   crash: (node, isOn) => setProcess(node, !isOn),
   "power-off"(node, isOn) {

@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs"
 import type { PacketMessage, PushPullNode, StreamMessage } from "../../../protocols/memberlist/message.ts"
 
 /**
- * What a real memberlist 0.5.1 wrote, read and decided: `test/support/recordings/memberlist-vectors.json`. Byte strings are
- * hex there, nil is null.
+ * Vectors recorded from a real memberlist 0.5.1, in `test/support/recordings/memberlist-vectors.json`. Byte strings are hex,
+ * and nil is null.
  */
 export interface Vectors {
   golden: {
@@ -98,7 +98,7 @@ interface CapturedStream {
   clientToServerDecoded?: { message?: Decoded }
   serverToClientDecoded?: { message?: Decoded }
 }
-/** A message with its wrappings inside one another, as the recording names them. */
+/** A message with its nested envelopes, named as in the recording. */
 interface Decoded {
   name: string
   decoded?: Decoded

@@ -1,6 +1,6 @@
 import net from "node:net"
 
-/** BIRD's control socket: one question at a time, a fraction of a millisecond each. */
+/** A client for BIRD's control socket. It runs one command at a time, each in a fraction of a millisecond. */
 export class BirdControl {
   readonly #socket: net.Socket
   #text = ""
@@ -11,7 +11,7 @@ export class BirdControl {
     socket.setEncoding("utf8")
     socket.on("data", (text: string) => {
       this.#text += text
-      // The last line of an answer has a blank behind its number, the others a dash.
+      // The last line of a reply has a space after its code, and the others have a dash.
       if (!/(^|\n)\d{4} [^\n]*\n$/.test(this.#text)) return
       const whole = this.#text
       this.#text = ""
@@ -40,7 +40,7 @@ export class BirdControl {
     return Number(/(\d+) of \d+ routes/.exec(await this.query("show route count"))?.[1] ?? 0)
   }
 
-  /** How many routes the protocol has brought: unlike `routes`, BIRD does not count them for the answer. */
+  /** Returns the number of routes that the protocol has imported. BIRD reads it from a counter instead of scanning its table. */
   async imported(protocol: string): Promise<number> {
     return Number(/Routes: +(\d+) imported/.exec(await this.query(`show protocols all ${protocol}`))?.[1] ?? 0)
   }

@@ -8,9 +8,9 @@ import { type Speaker, until as untilBy } from "./system.ts"
 /** A BGP backend and its router. */
 export interface Backend {
   readonly speaker: Speaker
-  /** The router as peer, with these routes. */
+  /** Returns the router as a desired peer with these routes. */
   readonly router: (...routes: RouteGroup[]) => DesiredPeer
-  /** The router lets every session go. It takes the next one. */
+  /** Makes the router drop all sessions. It accepts new ones. */
   readonly lose: () => void
   /** Returns the router's prefixes, sorted. */
   readonly routes: () => readonly string[]
@@ -22,7 +22,7 @@ const group = (localPref: number, communities: string[], ...prefixes: string[]):
   prefixes,
 })
 
-/** The tests for one backend. `start`: with a router that has no session yet. */
+/** Declares the tests for one backend. `start` must return a router without a session. */
 export function testBackendContract(
   name: string,
   start: (t: ExecutionContext) => Promise<Backend>,

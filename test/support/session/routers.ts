@@ -7,7 +7,7 @@ import { until } from "./system.ts"
 /** Real routers, each in a network namespace of its own, joined to this one by a veth pair. */
 export interface Link {
   readonly namespace: string
-  /** Our end, and theirs. */
+  /** The addresses of the local and the remote end. */
   readonly ours: string
   readonly theirs: string
   readonly ours6: string
@@ -50,7 +50,7 @@ export function addLink({ ipv4 = true }: { readonly ipv4?: boolean } = {}): Link
   return link
 }
 
-/** All processes, namespaces and files that came from here. */
+/** Removes all processes, namespaces and files that this module created. */
 export function cleanUp(): void {
   for (const child of running) {
     child.kill("SIGCONT")
@@ -60,7 +60,7 @@ export function cleanUp(): void {
   for (const directory of directories) rmSync(directory, { recursive: true, force: true })
 }
 
-/** A program in the link's namespace. `ip netns exec` becomes the program, so the process is the program. */
+/** Starts a program in the link's namespace. `ip netns exec` execs it, so the child process is the program itself. */
 function start(link: Link, command: string, args: readonly string[]): ChildProcess {
   const child = spawn("ip", ["netns", "exec", link.namespace, command, ...args], { stdio: "ignore" })
   running.add(child)
@@ -79,11 +79,11 @@ export interface BirdOptions {
   readonly peerAsn: number
   readonly holdSeconds?: number
   readonly port?: number
-  /** It connects to us on this port, and does not only wait. */
+  /** Makes BIRD connect to the speaker on this port, instead of only listening. */
   readonly connectTo?: number
   /** Lines inside the `protocol bgp`. */
   readonly extra?: string
-  /** Protocols beside it. */
+  /** Additional protocol blocks. */
   readonly extraProtocols?: string
   /** Lines inside its channels. */
   readonly channel?: string
@@ -160,7 +160,7 @@ ${extraProtocols}
     return spawnSync("birdc", ["-s", this.control, ...command], { encoding: "utf8" }).stdout
   }
 
-  /** Everything BIRD knows of one route: next hop, AS path, communities. Empty when it is not there. */
+  /** Returns BIRD's details of a route (next hop, AS path, communities), or an empty string if it has none. */
   route(prefix: string): string {
     const shown = this.query("show", "route", "all", prefix)
     return shown.includes(prefix) ? shown : ""
@@ -249,7 +249,7 @@ ${activated.join("\n")}
     return spawnSync("vtysh", ["--vty_socket", this.#directory, "-c", command], { encoding: "utf8" }).stdout
   }
 
-  /** Everything FRR knows of one route. Empty when it is not there. */
+  /** Returns FRR's details of a route, or an empty string if it has none. */
   route(prefix: string): string {
     const shown = this.query(`show bgp ${prefix.includes(":") ? "ipv6" : "ipv4"} unicast ${prefix}`)
     return shown.includes("Paths:") ? shown : ""

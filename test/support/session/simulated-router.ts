@@ -6,9 +6,9 @@ import { routesIn } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { Cancel, TcpConnection, TcpHandlers, Environment } from "../../../supervision/environment.ts"
 
-/** A router in the simulator: takes sessions, keeps their routes while they live, enforces its hold timer. */
+/** A simulated router that accepts sessions, keeps their routes while they are up, and enforces its hold timer. */
 export interface SimulatedRouter {
-  /** Routes of all living sessions. */
+  /** Returns the routes of all established sessions. */
   routes(): string[]
   /** Protocol violations that the router detected. Must stay empty. */
   readonly protocolErrors: string[]

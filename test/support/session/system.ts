@@ -19,7 +19,7 @@ export interface Speaker {
   readonly reports: BgpReport[]
   want(...peers: DesiredPeer[]): void
   session(name: string): SessionReport | undefined
-  /** Waits for the session to be so. */
+  /** Waits for the session to reach the state. */
   reached(name: string, state: SessionReport["state"], boundMs?: number): Promise<SessionReport>
   shutDown(): Promise<boolean>
 }
@@ -64,15 +64,15 @@ export interface SpeakerOptions {
   readonly config?: BgpConfig
   /** Parts of the environment that a test replaces. */
   readonly parts?: EnvironmentParts
-  /** Another environment altogether. */
+  /** Replaces the whole environment. */
   readonly environment?: Environment
-  /** Another backend than our own sessions. */
+  /** Replaces the native BGP backend. */
   readonly backend?: ThreadEntry<BgpCommand>
   /** Runs in a worker thread as in the daemon, with logging disabled. */
   readonly thread?: boolean
 }
 
-/** Tries at short intervals: BIRD refuses connections for a second or two after an error. */
+/** Retries quickly, because BIRD refuses connections for a second or two after an error. */
 const quick: BgpConfig = { retry: { firstMs: 50, maxMs: 500 } }
 
 export function startSpeaker({

@@ -11,20 +11,20 @@ import { cluster } from "../liveness/cluster.ts"
 import { put } from "../speaker/harness.ts"
 import type { Scenario, TimedFault } from "./scenario.ts"
 
-/** What a test knows of a machine because it did it to it. */
+/** The state of a machine that results from the injected faults. */
 export interface Condition {
-  /** Its speaker runs: it was started, and has not been killed or shut down since. */
+  /** The speaker was started, and has not been killed or shut down since. */
   readonly runs: boolean
   readonly moves: boolean
   readonly leaving: boolean
   readonly link: boolean
-  /** Out: its gossip goes through the same cable as its frames. */
+  /** False if the cable is pulled, which cuts both gossip and frames. */
   readonly cable: boolean
-  /** It may be a candidate: Kubernetes lets it, and nobody has drained it. */
+  /** The node is eligible: Kubernetes reports it as available, and it is not drained. */
   readonly available: boolean
-  /** It is not, and may go on until another is heard. */
+  /** The node is not eligible, but may answer until its successor announces. */
   readonly handsOver: boolean
-  /** Its speaker has heard of the Services: it may have started while the API server was away. */
+  /** The speaker has synced the Services. It has not if it started during an API server outage. */
   readonly isInformed: boolean
 }
 const well: Condition = {
@@ -47,11 +47,11 @@ const nodeChanges = {
 
 const clientMac = Uint8Array.of(2, 0xff, 0xff, 0xff, 0xff, 0xff)
 
-/** Speakers on simulated machines, what was done to them, and who of them answers for what. */
+/** Speakers on simulated machines. Injects faults, and reports which node answers for which address. */
 export class Fleet {
   readonly scenario: Scenario
   readonly it: ReturnType<typeof cluster>
-  /** Grows with each change of what the machines and the wires are like. */
+  /** Incremented on each change of a machine or link. */
   version = 0
   apiConnected = true
   readonly #conditions = new Map<string, Condition>()
@@ -59,14 +59,14 @@ export class Fleet {
   readonly #groups = { sockets: new Map<string, number>(), frames: new Map<string, number>() }
   readonly #losses = new Map<string, number>()
   readonly #gone = new Set<Ip>()
-  /** What speakers that hear nothing from the API server still believe. */
-  #blockedPairs = new Set<string>()
+  /** Subjects whose latest change the speakers have missed, because the API server is unreachable. */
+  #unsyncedSubjects = new Set<string>()
   readonly #requests = new Map<Ip, Uint8Array>()
   readonly #orders = new Map<Ip, readonly string[]>()
   readonly #jumps = new Map<string, number>()
   /** By host, the addresses that it answers for. The fleet asks a host again only after one of its actors has run. */
   readonly #known = new Map<string, Map<Ip, boolean>>()
-  /** Set while the test itself asks: the answer is for it alone. */
+  /** Set during the test's own request, whose reply is not put on the wire. */
   #pendingRequest: { answered: boolean } | undefined
 
   /** `history`: as in `cluster`. */
@@ -110,7 +110,7 @@ export class Fleet {
     return this.#conditions.get(host) ?? well
   }
 
-  /** Whom the election prefers, whoever lives. */
+  /** Returns the election order, regardless of which nodes are alive. */
   order(address: Ip): readonly string[] {
     return this.#orders.get(address) ?? []
   }
@@ -119,23 +119,23 @@ export class Fleet {
     return !this.#gone.has(address)
   }
 
-  /** All speakers know whether there is such a Service, or whether that host is available. */
+  /** Returns true if all speakers know whether the Service exists, or whether the host is available. */
   isKnown(subject: string): boolean {
-    return !this.#blockedPairs.has(subject)
+    return !this.#unsyncedSubjects.has(subject)
   }
 
-  /** It could answer: it runs and moves, and has a link to answer on. */
+  /** Returns true if the speaker runs, is not paused and has a link. */
   isAlive(host: string): boolean {
     const { runs, moves, link } = this.condition(host)
     return runs && moves && link
   }
 
-  /** Frames of each reach the other, or nearly all of them do. */
+  /** Returns true if all or nearly all frames pass in both directions. */
   canCommunicate(a: string, b: string): boolean {
     return this.isAlive(a) && this.isAlive(b) && this.reach("frames", a, b)
   }
 
-  /** Whether the machines and wires let them talk, whatever their speakers do. */
+  /** Returns true if the machines and links allow communication, regardless of the speakers' state. */
   reach(plane: "sockets" | "frames", a: string, b: string): boolean {
     if (this.#groups[plane].get(a) !== this.#groups[plane].get(b)) return false
     const [one, other] = [this.condition(a), this.condition(b)]
@@ -147,7 +147,7 @@ export class Fleet {
     return Math.max(this.#losses.get(`${a}>${b}`) ?? 0, this.#losses.get(`${b}>${a}`) ?? 0)
   }
 
-  /** Asked without a wire between: the answer is the one that a client next to it would get. */
+  /** Sends a request directly to the host, and returns true if an adjacent client would get a reply. */
   answers(host: string, address: Ip): boolean {
     if (!this.isAlive(host)) return false
     const known = this.#known.get(host) ?? new Map<Ip, boolean>()
@@ -256,7 +256,7 @@ export class Fleet {
         return void this.#losses.delete(`${fault.from}>${fault.to}`)
       case "api-gone":
         this.apiConnected = true
-        this.#blockedPairs = new Set()
+        this.#unsyncedSubjects = new Set()
         for (const host of this.hosts) this.#set(host, { isInformed: true })
         return api.connect()
       case "service-gone":
@@ -272,14 +272,14 @@ export class Fleet {
   }
 
   #changed(subject: string): void {
-    if (!this.apiConnected) this.#blockedPairs.add(subject)
+    if (!this.apiConnected) this.#unsyncedSubjects.add(subject)
   }
 
   #set(host: string, change: Partial<Condition>): void {
     this.#conditions.set(host, { ...this.condition(host), ...change })
   }
 
-  /** Time goes on for all while it says good-bye; whoever plays the story moves the clock. */
+  /** Starts a graceful shutdown. The scenario runner advances the clock while it completes. */
   #leave(host: string): void {
     void this.it.leave(host).then(() => {
       this.version++
@@ -300,7 +300,7 @@ export class Fleet {
     this.#acrossGroups(groups, (a, b) => this.it.sim.network.heal(a, b))
   }
 
-  /** The simulator forgets all cuts of a host at once: those of a split that goes on are made again. */
+  /** The simulator removes all cuts of a host at once, so those of an ongoing partition are applied again. */
   #restoreCable(host: string): void {
     const { network } = this.it.sim
     network.heal(host)

@@ -3,31 +3,31 @@ import { settledMs, type TimedFault } from "./scenario.ts"
 import type { Fleet } from "./fleet.ts"
 
 /**
- * How long things may take to settle, in milliseconds of virtual time. Within them two may answer, or nobody; after them
- * it is a fault.
+ * Convergence bounds in milliseconds of virtual time. Within them, two nodes or none may answer. Beyond them it is a
+ * violation.
  */
 export const bounds = {
-  /** Two that hear each other answer for one address: the one that hands over does so until it hears the other … */
+  /** Two connected nodes answer for one address, because the old leader answers until it receives the new one's announcement. */
   twoMs: 2500,
-  /** … which takes longer where frames are lost, … */
+  /** The same with frame loss. */
   twoWithLossMs: 6000,
-  /** … and longest where gossip alone decides. */
+  /** The same if gossip alone decides. */
   twoByGossipMs: 90_000,
-  /** Nobody answers though a candidate lives, when one node was hurt … */
+  /** No node answers although a candidate is alive, after a fault of one node. */
   unansweredMs: 2000,
-  /** … and when several were, or the network: gossip finds out. */
+  /** The same after faults of several nodes or of the network, which gossip has to detect. */
   unansweredByGossipMs: 60_000,
-  /** After so long a fault is over for all. */
+  /** After this time, a fault no longer affects any node. */
   calmMs: 20_000,
-  /** One answers that is not a candidate any more, or for an address that is nobody's. */
+  /** A node answers although it is no longer a candidate, or although no Service has the address. */
   wrongMs: 2000,
-  /** A node that is drained goes on until the next is heard, but no longer than this. */
+  /** A drained node answers until its successor announces, but no longer than this. */
   handOverMs: 4000,
-  /** How long after a fault of its holder an address may still move away from it, and to one that was cut off. */
+  /** How long after a fault an address may still move away from its holder, or to a node that was isolated. */
   causeMs: 45_000,
-  /** How long after it has come back a node that the election prefers may still take its address back. */
+  /** How long after its return a preferred node may still take its address back. */
   returnMs: 90_000,
-  /** Until everything is as it should be, once all faults have ended. */
+  /** The time to converge after the last fault has ended. */
   healedMs: 90_000,
 }
 
@@ -37,7 +37,7 @@ export interface Violation {
   readonly text: string
 }
 
-/** For how long, each time, two answered that heard each other, and nobody did. */
+/** The duration of each period in which two connected nodes answered, and in which none did. */
 export interface Observed {
   readonly twoMs: number[]
   readonly unansweredMs: number[]
@@ -49,11 +49,11 @@ interface Span {
   readonly version: number
 }
 
-/** Looks at who answers, again and again, and says what must not be. */
+/** Samples which nodes answer, and reports violations of the invariants. */
 export class Invariants {
   readonly observed: Observed = { twoMs: [], unansweredMs: [], moves: 0 }
   readonly #fleet: Fleet
-  /** When each host was last hurt in a way that may move addresses, and when that ended. */
+  /** For each host, the periods of the faults that may move addresses. */
   readonly #faultSpans = new Map<string, { readonly fromMs: number; readonly untilMs: number }[]>()
   readonly #two = new Map<string, Span>()
   readonly #unanswered = new Map<string, Span>()
@@ -66,7 +66,7 @@ export class Invariants {
     this.#fleet = fleet
   }
 
-  /** All that will happen, before it does. */
+  /** Registers all faults of the scenario in advance. */
   recorded(faults: readonly TimedFault[]): void {
     for (const fault of faults) this.#record(fault, faults)
   }
@@ -80,7 +80,7 @@ export class Invariants {
     if (fault.kind === "service-gone") this.#serviceChangedMs.set(fault.ip, fault.atMs + fault.forMs)
   }
 
-  /** What moves no address hurts nobody. */
+  /** Returns the hosts that a fault affects. It is empty for faults that must not move an address. */
   #affectedBy(fault: TimedFault, faults: readonly TimedFault[]): readonly string[] {
     if (fault.kind === "split") return fault.groups.flat()
     if (fault.kind === "bad-cable") return [fault.from, fault.to]
@@ -89,7 +89,7 @@ export class Invariants {
     return isAffected ? [fault.host] : []
   }
 
-  /** The first thing that must not be; undefined: all is well. */
+  /** Returns the first violation, or undefined if there is none. */
   check(): Violation | undefined {
     const nowMs = this.#fleet.nowMs()
     for (const address of this.#fleet.scenario.addresses) {
@@ -134,7 +134,7 @@ export class Invariants {
     return plainHosts.length > 0 ? bounds.twoByGossipMs : loss > 0 ? bounds.twoWithLossMs : bounds.twoMs
   }
 
-  /** While a plain speaker is there nobody listens on the wire, so gossip has to reach as well. */
+  /** With a MetalLB-like speaker in the ring there are no heartbeats, so gossip must be connected too. */
   #agree(a: string, b: string): boolean {
     return this.#fleet.scenario.plainHosts.length === 0 || this.#fleet.reach("sockets", a, b)
   }
@@ -164,8 +164,8 @@ export class Invariants {
   }
 
   /**
-   * Those who watch see all there is to see: one node alone was hurt, long after the one before, nothing is split, and
-   * the Service is not new besides. (Nobody misses a speaker that was never heard to have a new address.)
+   * Returns true if heartbeats alone can detect the failure: only one node had a recent fault, there is no partition, and the
+   * Service is not new as well. A speaker is not monitored for a new address that it never announced.
    */
   #isEasy(address: Ip, nowMs: number): boolean {
     const changedMs = this.#serviceChangedMs.get(address) ?? Number.NEGATIVE_INFINITY
@@ -184,7 +184,7 @@ export class Invariants {
     return fleet.isAlive(host) && available && isInformed && !leaving
   }
 
-  /** Those that reach each other, by gossip or by frames, directly or through others. */
+  /** Returns the groups of nodes that are connected by gossip or by frames, directly or indirectly. */
   #groups(): readonly (readonly string[])[] {
     const fleet = this.#fleet
     if (this.#components?.version === fleet.version) return this.#components.groups
@@ -242,7 +242,7 @@ export class Invariants {
           text: `${host} answers for ${address} now, which was ${before.join(", ")}'s (${from.length > 0 ? "silent" : "still answering"}), and nothing had happened to either`,
         }
     }
-    // Who is well and has not answered for a while, while another does, has lost it.
+    // A live holder has lost the address if it has not answered for a while and another node does.
     for (const [host, lastAnswerMs] of holders)
       if (answering.length > 0 && nowMs - lastAnswerMs > 1000 && this.#fleet.isAlive(host)) holders.delete(host)
     return undefined
@@ -250,19 +250,19 @@ export class Invariants {
 
   #hasCause(address: Ip, to: string, from: readonly string[], nowMs: number): boolean {
     const { policy, addresses } = this.#fleet.scenario
-    // Where addresses are laid out together, what befalls one may move another.
+    // With `spread`, a fault that affects one address may move another.
     const involved = policy === "spread" ? addresses : [address]
     if (involved.some((one) => nowMs - (this.#serviceChangedMs.get(one) ?? Number.NEGATIVE_INFINITY) < bounds.causeMs))
       return true
     const order = this.#fleet.order(address)
-    // Who was cut off may have been told by its own gossip that it leads.
+    // An isolated node's own gossip may have made it the leader.
     const suspects = policy === "spread" ? this.#fleet.hosts : [to, ...from]
     if (suspects.some((host) => this.#wasAffected(host, nowMs, bounds.causeMs))) return true
     if (policy === "sticky") return false
     const comesFirst = from.every((host) => order.indexOf(to) < order.indexOf(host))
     if (comesFirst && this.#wasAffected(to, nowMs, bounds.returnMs)) return true
-    // Two nodes fail at once. The next in line may never have heard the second one, so its silence does not count. Then a later
-    // node stands in until gossip knows of the failure.
+    // If two nodes fail at once, the next candidate may never have received the second one's heartbeats, and ignores its
+    // silence. A later candidate then answers until gossip detects the failure.
     const ahead = order.slice(0, order.indexOf(to))
     return comesFirst && ahead.length > 1 && ahead.every((host) => this.#wasAffected(host, nowMs, bounds.causeMs))
   }
@@ -276,13 +276,13 @@ export class Invariants {
   #span(spans: Map<string, Span>, key: string, nowMs: number): Span {
     const { version } = this.#fleet
     const known = spans.get(key)
-    // What has changed meanwhile has to settle anew.
+    // A change restarts the convergence period.
     const span = known?.version === version ? known : { fromMs: nowMs, version }
     spans.set(key, span)
     return span
   }
 
-  /** Everything has ended: one answers for each address, and where nothing sticks that is the first in the election. */
+  /** Returns true if exactly one node answers for each address. Unless the policy is sticky, it must be the first candidate. */
   healed(): boolean {
     return this.#fleet.scenario.addresses.every((address) => this.#isHealed(address))
   }
@@ -307,7 +307,10 @@ export class Invariants {
   }
 }
 
-/** A speaker that comes back while the API server is away is only back when that is. */
+/**
+ * Returns the effective end of a fault. A speaker that restarts during an API server outage recovers only when the outage
+ * ends.
+ */
 function untilInformed({ atMs, forMs }: TimedFault, faults: readonly TimedFault[]): number {
   const backMs = atMs + forMs
   const away = faults.find((one) => one.kind === "api-gone" && one.atMs <= backMs && backMs <= one.atMs + one.forMs)
@@ -317,8 +320,8 @@ function untilInformed({ atMs, forMs }: TimedFault, faults: readonly TimedFault[
 const secs = (ms: number): string => `${(ms / 1000).toFixed(2)} s`
 
 /**
- * Gossip ends, and its process naps before it can start anew: no packet is answered, and the kernel refuses connections to
- * the gossip port. A dead process looks just like this.
+ * Returns true if the process pauses before its killed gossip actor has restarted. It then answers no packet and its gossip
+ * port refuses connections, just like a dead process.
  */
 function looksDead(killed: TimedFault & { readonly kind: "kill-actor" }, faults: readonly TimedFault[]): boolean {
   const ends = killed.path === "/speaker" || killed.path === "/speaker/cluster"
@@ -334,5 +337,5 @@ function looksDead(killed: TimedFault & { readonly kind: "kill-actor" }, faults:
   )
 }
 
-/** An actor that crashed is back within this time. */
+/** A crashed actor restarts within this time. */
 const restartMs = 100

@@ -7,11 +7,11 @@ export interface Outcome {
   readonly scenario: Scenario
   readonly violation: Violation | undefined
   readonly observed: Observed
-  /** Until everything was as it should be, after the last fault. */
+  /** The time from the end of the last fault to convergence. */
   readonly healedMs: number
   readonly virtualMs: number
   readonly steps: number
-  /** What the speakers said of it themselves. */
+  /** The speakers' log lines. */
   readonly logLines: readonly string[]
 }
 
@@ -22,8 +22,8 @@ interface FaultStep {
 }
 
 /**
- * Plays the story, and checks all the while that no invariant is violated. Ends at the first violation. `history`: where each host
- * writes down what happens.
+ * Runs the scenario and checks the invariants continuously. Stops at the first violation. `history` returns each host's
+ * history files.
  */
 export async function runScenario(scenario: Scenario, history?: (host: string) => HistoryFiles): Promise<Outcome> {
   const fleet = new Fleet(scenario, history)
@@ -42,7 +42,7 @@ export async function runScenario(scenario: Scenario, history?: (host: string) =
       ({ atMs, host, fields }) => `${(atMs / 1000).toFixed(3)} ${host} ${JSON.stringify(fields)}`,
     ),
   })
-  /** Lets time go by, and looks. */
+  /** Advances virtual time while checking the invariants. */
   const until = async (endMs: number): Promise<Violation | undefined> => {
     while (sim.nowMs() < endMs) {
       await sim.runFor(Math.min(everyMs, endMs - sim.nowMs()))

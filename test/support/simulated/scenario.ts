@@ -4,20 +4,20 @@ import { ip } from "../announcer/facts.ts"
 import { fixedRandom } from "../gossip/random.ts"
 import { hostNames } from "../liveness/cluster.ts"
 
-/** What happens to one cluster. Plain data: the same story gives the same run, and any part of it can be left out. */
+/** A cluster and its faults, as plain data. The same scenario gives the same run, and any fault can be removed. */
 export interface Scenario {
-  /** Of the network: delays, losses, who runs first. */
+  /** Seeds the network's delays and losses, and the scheduling order. */
   readonly seed: number
   readonly hosts: number
   readonly addresses: readonly Ip[]
-  /** Share of frames and packets that are lost everywhere. */
+  /** The loss rate of all frames and packets. */
   readonly loss: number
-  /** Hosts with a speaker like MetalLB's: while there is one, gossip alone decides. */
+  /** Hosts whose speaker behaves like MetalLB's. While there is one, gossip alone decides. */
   readonly plainHosts: readonly string[]
-  /** Election policy; absent: MetalLB's hash decides. */
+  /** The election policy. If absent, MetalLB's hash decides. */
   readonly policy?: "sticky" | "spread"
   readonly faults: readonly TimedFault[]
-  /** When the last fault has ended. */
+  /** The time at which the last fault ends. */
   readonly endMs: number
 }
 
@@ -25,18 +25,18 @@ export type TimedFault = Fault & { readonly atMs: number; readonly forMs: number
 
 export type Fault =
   | { readonly kind: HostFault; readonly host: string }
-  /** Groups that do not hear each other. */
+  /** A partition into groups. */
   | { readonly kind: "split"; readonly planes: readonly Plane[]; readonly groups: readonly (readonly string[])[] }
   /** Loss in one direction. */
   | { readonly kind: "bad-cable"; readonly from: string; readonly to: string; readonly share: number }
   | { readonly kind: "api-gone" }
-  /** The Service of that address is deleted, and made anew. */
+  /** The Service with this address is deleted and recreated. */
   | { readonly kind: "service-gone"; readonly ip: Ip }
   | { readonly kind: "kill-actor"; readonly host: string; readonly path: string }
-  /** The wall clock, not the one that only grows. */
+  /** The wall clock jumps. The monotonic clock is not affected. */
   | { readonly kind: "clock-jump"; readonly host: string; readonly byMs: number }
 
-/** Two of them never befall the same host at the same time. */
+/** A host never has two of these faults at the same time. */
 type HostFault = (typeof severe)[number] | (typeof planned)[number] | "nap"
 
 const severe = [
@@ -44,21 +44,21 @@ const severe = [
   "crash",
   /** The machine loses power. */
   "power-off",
-  /** The speaker's process stands still. */
+  /** The speaker's process is paused. */
   "hang",
-  /** The machine stands still. */
+  /** The machine is paused. */
   "suspend",
-  /** The speaker shuts down in an orderly way. */
+  /** The speaker shuts down gracefully. */
   "leave",
-  /** The interface loses carrier; gossip has a network of its own. */
+  /** The interface loses carrier, while gossip uses a separate network. */
   "link-down",
-  /** The interface loses carrier, and gossip goes with it. */
+  /** The interface loses carrier, which also cuts gossip. */
   "cable-out",
-  /** Kubernetes says that the node's network does not work. */
+  /** Kubernetes reports the node's network as unavailable. */
   "unavailable",
 ] as const
 
-/** A node is to be emptied. MetalLB's speakers know of none of these. */
+/** Ways to drain a node. MetalLB's speakers support none of them. */
 const planned = ["drain-command", "drain-taint", "out-of-service"] as const
 
 /** Shorter than any pause that may move an address. */
@@ -75,12 +75,12 @@ const actorPaths = [
   "/speaker/bgp",
 ] as const
 
-/** Until then all have started and know each other. */
+/** By this time all speakers have started and joined the ring. */
 export const settledMs = 15_000
 
 /**
- * Most clusters are small, as most are in the environment, and small ones are quick. Four in ten only see what must move
- * nothing: loss, short pauses, dying actors, an API server that is away, clocks that jump.
+ * Generates a scenario from a seed. Most clusters are small, which is realistic and fast. Four in ten get only faults that
+ * must move nothing: loss, short pauses, actor crashes, API server outages and clock jumps.
  */
 export function generateScenario(seed: number, largest = 50): Scenario {
   const random = new SeededRandom(seed)
@@ -153,7 +153,7 @@ function severeFault(
   const what = random.between(0, 13)
   if (what < severe.length) {
     const kind = severe[what] ?? "crash"
-    // A process that does not come back within a moment is what a pause of that length is to the others.
+    // A severe pause must last longer than a short one.
     return { kind, host, forMs: kind === "hang" || kind === "suspend" ? Math.max(forMs, maxShortPauseMs + 1) : forMs }
   }
   if (what < 12) {
@@ -183,7 +183,7 @@ class SeededRandom {
     for (let skip = 0; skip < 32; skip++) this.#random.u32()
   }
 
-  /** A whole number, both ends included. */
+  /** Returns an integer between `low` and `high`, inclusive. */
   between(low: number, high: number): number {
     return low + (this.#random.u32() % (Math.floor(high - low) + 1))
   }

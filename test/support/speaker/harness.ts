@@ -28,9 +28,9 @@ interface LogLine {
 
 interface Harness {
   readonly gossip?: "off"
-  /** The actors that can run do so in an order of this seed, rather than first come, first served. */
+  /** Runs ready actors in a seeded order instead of first come, first served. */
   readonly seed?: number
-  /** What the cluster holds before the speaker starts. */
+  /** Populates the cluster before the speaker starts. */
   readonly before?: (cluster: MemoryClusterApi) => void
 }
 
@@ -70,7 +70,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
     },
   })
 
-  /** Until nothing more happens without time passing. */
+  /** Runs until all actors are idle, without advancing time. */
   const quiet = async () => {
     for (let still = 0, before = -1; still < 10; ) {
       await new Promise(setImmediate)
@@ -97,7 +97,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
     bfd: bfd.received,
     observer: observer.received,
     quiet,
-    /** Lets virtual time go by, step by step. */
+    /** Advances virtual time in steps. */
     async pass(ms: number) {
       await time.pass(ms, quiet)
     },
@@ -110,7 +110,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
         kind: "members",
         members: names.map((name) => (typeof name === "string" ? member(name) : name)),
       }),
-    /** Without waiting: of alpha and bravo those named are alive, the others dead. */
+    /** Marks the named ones of alpha and bravo as alive and the others as dead, without waiting. */
     memberStates(others: readonly string[]) {
       const states = ["alpha", "bravo"].map((name) => member(name, others.includes(name) ? "alive" : "dead"))
       if (gossip.subscriber !== undefined) {
@@ -168,7 +168,7 @@ export const member = (name: string, state: Member["state"] = "alive"): Member =
   state,
 })
 
-/** One pool, announced both ways to one peer. */
+/** One pool, announced by layer 2 and by BGP to one peer. */
 export const plain = {
   pools: [poolNamed("first", { addresses: ["192.0.2.0/24"] })],
   l2Advertisements: [l2Named("l2", {})],
@@ -179,7 +179,7 @@ export const plain = {
 export const pods = (...podIPs: readonly string[]): SpeakerPodFacts[] =>
   podIPs.map((podIP, i) => ({ name: `speaker-${i}`, podIP }))
 
-/** A Service of that name with its address and, unless it has others, one ready endpoint on alpha. */
+/** Adds a Service with its address and, by default, one ready endpoint on alpha. */
 export function put(
   cluster: MemoryClusterApi,
   name: string,
@@ -195,7 +195,7 @@ export function put(
 
 const noMessages = { opens: 0, updates: 0, notifications: 0, keepalives: 0, routeRefreshes: 0, total: 0 }
 
-/** Of a session with the peer of `plain`. */
+/** Builds a report for a session with the peer of `plain`. */
 export const sessionReport = (name: string, over: Partial<SessionReport>): SessionReport => ({
   name,
   address: "10.0.0.254",
@@ -246,7 +246,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
           lose()
           return (lose = undefined)
         }
-        // Asks for the full state after a gap, as the real thread does.
+        // Requests the full state after a gap, as the real thread does.
         replica.apply(message.update as StateUpdate<unknown, unknown, unknown>, context)
       }
       if (!isVersionCheck(message)) received.at(-1)?.push(message)

@@ -11,7 +11,7 @@ interface Line {
   readonly fields: Readonly<Record<string, unknown>>
 }
 
-/** Keeps what was logged instead of printing it. */
+/** Returns a log that records its lines instead of printing them. */
 export function recordingLog(): Log & { readonly lines: Line[] } {
   const lines: Line[] = []
   const at =
@@ -39,7 +39,7 @@ export function start(): Running {
   return { system, log, dead }
 }
 
-/** Waits for what is to come true; the bound is far above what a slow machine needs. */
+/** Waits for the condition. The timeout is generous, for slow machines. */
 export async function until(condition: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
   const endMs = performance.now() + withinMs
   while (!(await condition())) {
@@ -48,12 +48,12 @@ export async function until(condition: () => boolean | Promise<boolean>, withinM
   }
 }
 
-/** After everything that is ready to run has run. */
+/** Resolves after all ready callbacks have run. */
 export async function settled(): Promise<void> {
   for (let iteration = 0; iteration < 20; iteration++) await new Promise((resolve) => setImmediate(resolve))
 }
 
-/** An actor written as a few functions, its messages functions to run inside it. */
+/** A message that is a function, which the scripted actor runs with its context. */
 export type Inside = (context: Context<Inside>) => void | Promise<void>
 export function scripted(options: {
   readonly supervision?: SupervisionPolicy
@@ -87,7 +87,7 @@ export function simulated(seed = 1): Simulated {
   return { sim, system, log, dead }
 }
 
-/** The node of the tree at that path. */
+/** Returns the tree node at a path. */
 export async function nodeAt({ system }: Running, path: string): Promise<TreeNode | undefined> {
   const find = (node: TreeNode): TreeNode | undefined =>
     node.path === path ? node : node.children.map(find).find((found) => found !== undefined)

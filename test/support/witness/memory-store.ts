@@ -1,11 +1,11 @@
 import type { WitnessResponse, WitnessClaim, WitnessStore } from "../../../cluster/witness/messages.ts"
 
-/** The rules of the script in Redis, on a clock of the test's; `store.test.ts` holds both to the same. */
+/** Implements the rules of the Redis script in memory, on the test's clock. `store.test.ts` runs the same tests on both. */
 export class MemoryWitness {
   readonly #nowMs: () => number
   readonly #claims = new Map<string, Map<string, WitnessClaim>>()
   readonly #epochs = new Map<string, number>()
-  /** What becomes of an exchange; by default it is answered at once. */
+  /** The behaviour of an exchange. By default it is answered at once. */
   mode: "answers" | "refuses" | "hangs" = "answers"
   exchanges = 0
 

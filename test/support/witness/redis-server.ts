@@ -8,7 +8,7 @@ import { promisify } from "node:util"
 
 const run = promisify(execFile)
 
-/** A real Redis on a Unix socket in a directory of its own; nothing is kept when it ends. */
+/** A real Redis on a Unix socket in a temporary directory, without persistence. */
 export class RedisServer {
   readonly #directory = mkdtempSync(join(tmpdir(), "troupe-redis-"))
   readonly #options: readonly string[]
@@ -29,13 +29,13 @@ export class RedisServer {
     const quiet = ["--save", "", "--appendonly", "no", "--daemonize", "no", "--dir", this.#directory]
     const args = ["--port", "0", "--unixsocket", this.socket, ...quiet, ...this.#options]
     this.#process = spawn("redis-server", args, { stdio: "ignore" })
-    // Its socket is there before it listens.
+    // The socket exists before Redis listens on it.
     const answers = async () => ((await this.cli("PING").catch(() => "")) === "" ? undefined : true)
     await until(() => (this.running ? answers() : true), "Redis does not answer")
     return this
   }
 
-  /** Lives, and has not ended at once as one does whose port is taken. */
+  /** True if the process is alive. It exits at once if its port is in use. */
   get running(): boolean {
     return this.#process?.exitCode === null && this.#process.signalCode === null
   }
@@ -60,7 +60,7 @@ export class RedisServer {
   }
 }
 
-/** What it gives once that is something; generous, since the machine may be slow. */
+/** Polls until `check` returns a value. The timeout is generous, for slow machines. */
 export async function until<T>(check: () => Promise<T | undefined> | T | undefined, otherwise: string): Promise<T> {
   const untilMs = performance.now() + 30_000
   while (performance.now() < untilMs) {

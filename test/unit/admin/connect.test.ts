@@ -13,8 +13,8 @@ process.env["TROUPE_LAB_ROOT"] = temporaryDirectory()
 process.env["HOME"] = "/nowhere"
 delete process.env["KUBECONFIG"]
 
-/** A lab as far as other programs see it: its directory, and a process that has its name. */
-async function pretendLab(t: ExecutionContext, name: string): Promise<string> {
+/** Fakes a lab as other programs see it: its directory, and a process with its name. */
+async function fakeLab(t: ExecutionContext, name: string): Promise<string> {
   const lab = layout(name, 2)
   await lock(lab)
   t.teardown(() => unlock(lab))
@@ -30,7 +30,7 @@ const refused = async (run: Promise<unknown>): Promise<string> =>
   )
 
 test.serial("another context is never replaced by the lab whose kubeconfig is in use", async (t) => {
-  const kubeconfig = `${await pretendLab(t, "mine")}/kubeconfig`
+  const kubeconfig = `${await fakeLab(t, "mine")}/kubeconfig`
   process.env["KUBECONFIG"] = kubeconfig
   t.teardown(() => delete process.env["KUBECONFIG"])
   const write = (current: string) => {
@@ -55,7 +55,7 @@ test.serial("another context is never replaced by the lab whose kubeconfig is in
 
 test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their node", async (t) => {
   const [one, two] = [`reach-a${process.pid}`, `reach-b${process.pid}`]
-  const directories = [await pretendLab(t, one), await pretendLab(t, two)]
+  const directories = [await fakeLab(t, one), await fakeLab(t, two)]
   const names = (options: Parameters<typeof withDaemons>[0]) =>
     withDaemons(options, async ({ lab, daemons }) => [lab, ...daemons.map(({ at }) => at)])
   t.deepEqual(await names({ lab: two, node: "node-2" }), [two, `${directories[1]}/node-2.debug.sock`])
@@ -71,7 +71,7 @@ test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their
     await refused(names({ lab: one, node: "node-9" })),
     `No speaker found on node node-9 in lab ${one}. Available: node-1, node-2.`,
   )
-  // A real cluster on this machine has the same places, and no sockets.
+  // A real cluster on this machine has the same directories, but no sockets.
   fs.rmSync(`${directories[1]}/api.sock`)
   t.deepEqual(await selectCluster({ lab: two }), { kubeconfig: `${directories[1]}/kubeconfig` })
   t.deepEqual(await selectCluster({}), { kubeconfig: `${directories[1]}/kubeconfig` })

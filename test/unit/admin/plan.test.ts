@@ -111,7 +111,7 @@ const disjoint = fc
   )
   .filter((pools) => pools.length > 0)
 
-const environment = fc.record({
+const arbitraryCase = fc.record({
   pools: disjoint,
   services: fc.uniqueArray(service, {
     selector: ({ metadata }) => `${metadata.namespace}/${metadata.name}`,
@@ -138,7 +138,7 @@ const plain: Drawn = {
 const dual: JsonObject = { ipFamilyPolicy: "PreferDualStack" }
 
 /** One Service requests its only address, and another waits for that address and an IPv6 one. */
-const requestsOwnAddress: typeof environment extends fc.Arbitrary<infer T> ? T : never = {
+const requestsOwnAddress: typeof arbitraryCase extends fc.Arbitrary<infer T> ? T : never = {
   pools: [poolNamed({ name: "b", addresses: ["10.0.0.1/32", "fc00::1/128"] })],
   services: [
     serviceNamed({ ...plain, sharing: "k", local: true }),
@@ -155,7 +155,7 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
   let invalid = 0
   let compared = 0
   await fc.assert(
-    fc.asyncProperty(environment, async ({ pools, services, changes }) => {
+    fc.asyncProperty(arbitraryCase, async ({ pools, services, changes }) => {
       const cluster = await plannedCluster()
       const applied: Change[] = []
       const inForce = new Map<string, Pool>(pools.map((one) => [one.metadata.name, one]))

@@ -24,11 +24,11 @@ const socket = path.join(directory, "speaker.sock")
 test.after.always(() => fs.rmSync(directory, { recursive: true }))
 
 const namespace = "metallb-system"
-/** The port of a BGPPeer is at most 16384, so it cannot be any free one; the address is ours alone instead. */
+/** A BGPPeer's port is at most 16384, so an ephemeral port will not do. The address is unique instead. */
 const address = `127.9.${(process.pid >> 8) & 255}.${process.pid & 255}`
 
-/** A speaker as a process, one node, one Service, one peer that answers and one that nobody is. */
-async function environment(fake: FakePeer) {
+/** Starts a speaker process with one node, one Service, one responsive peer and one unreachable peer. */
+async function setUp(fake: FakePeer) {
   const server = await startEmbeddedApi({ listen: [{}], definitions, conversions })
   const { objects } = server
   const put = (apiVersion: string, kind: string, name: string, rest: object, at: string | undefined = namespace) =>
@@ -44,7 +44,7 @@ async function environment(fake: FakePeer) {
       spec: { myASN: 64512, peerASN: 64513, peerAddress: address, peerPort, holdTime: "240s" },
     })
   peer("router", fake.port)
-  // Nobody listens on the discard port.
+  // Nothing listens on the discard port.
   peer("nobody", 9)
   put(
     "v1",
@@ -108,7 +108,7 @@ requires(linux)(
   "a speaker's sessions appear in troupe status bgp and in every metric of MetalLB's native and FRR modes",
   async (t) => {
     const fake = await startFakePeer({ address, port: 1790, holdSeconds: 240 })
-    const { server, end } = await environment(fake)
+    const { server, end } = await setUp(fake)
     t.teardown(async () => {
       fake.close()
       await end()
@@ -124,7 +124,7 @@ requires(linux)(
       )
     }
     await until("the route at the peer", there)
-    // Down once, with the operator's words, and up again.
+    // Take the session down once with a Shutdown Communication, and let it recover.
     fake.connections[0]?.send(cease(ceaseSubcode.administrativeShutdown, "back in a minute"))
     fake.connections[0]?.socket.end()
     await until("again", async () => fake.connections.length === 2 && (await there()))
@@ -202,7 +202,7 @@ requires(linux)(
     const sent = (kind: string) =>
       fake.connections.reduce((sum, { messages }) => sum + messages.filter((one) => one.kind === kind).length, 0)
     const labels = `{peer="${address}:1790",vrf="default"}`
-    /** What the peer has seen itself, while no KEEPALIVE is on its way: the next one is due after a minute. */
+    /** The counts that the peer has seen. No KEEPALIVE is in flight, because the next one is due after a minute. */
     const expected: Readonly<Record<string, () => number>> = {
       metallb_bgp_session_up: () => 1,
       metallb_bgp_updates_total: () => sent("update"),
@@ -213,7 +213,7 @@ requires(linux)(
       metallb_bgp_notifications_sent: () => 0,
       metallb_bgp_updates_total_received: () => 0,
       metallb_bgp_keepalives_sent: () => sent("keepalive"),
-      // The fake one says it once on each connection.
+      // The fake peer sends one per connection.
       metallb_bgp_keepalives_received: () => 2,
       metallb_bgp_route_refresh_sent: () => 0,
       metallb_bgp_total_sent: () => fake.connections.reduce((sum, { messages }) => sum + messages.length, 0),

@@ -8,7 +8,7 @@ import {
 export type Json = Record<string, unknown>
 
 type NamedStrings = Readonly<Partial<Record<"a" | "b" | "x" | "y" | "v" | "on", string>>>
-/** At least one: the first may be looked at right away. */
+/** A non-empty array. */
 type Some<T> = readonly [T, ...T[]]
 
 interface BodySpec extends Json {
@@ -27,7 +27,7 @@ interface BodySpec extends Json {
   readonly wrong: unknown
 }
 
-/** Everything that the tests look at in an answer; which of it is there depends on the request. */
+/** All response fields that the tests read. Which ones are present depends on the request. */
 export interface Body {
   readonly apiVersion: string
   readonly kind: string
@@ -71,7 +71,7 @@ export interface Reply {
   readonly status: number
   readonly headers: Headers
   readonly text: string
-  /** Parsed when it is JSON. */
+  /** The parsed body, if it is JSON. */
   readonly body: Body
 }
 
@@ -80,7 +80,7 @@ export interface Line {
   readonly object: Body
 }
 
-/** A server for one test, ended with it. */
+/** Starts a server that stops when the test ends. */
 export async function server(
   t: { teardown(end: () => Promise<void>): void },
   options: Partial<EmbeddedApiOptions> = {},
@@ -127,7 +127,7 @@ export class Client {
     return this.send("PATCH", path, body, { "content-type": `application/${type}` })
   }
 
-  /** The lines of a watch, as they come. `stop` lets go of the connection. */
+  /** Opens a watch and collects its lines. `stop` closes the connection. */
   async watch(path: string, headers: Record<string, string> = {}): Promise<WatchStream> {
     const abort = new AbortController()
     const answer = await fetch(`${this.url}${path}${path.includes("?") ? "&" : "?"}watch=true`, {
@@ -152,7 +152,7 @@ export class WatchStream {
     this.#done = this.#read(answer)
   }
 
-  /** Resolves when the lines satisfy the condition; throws when the stream ends or 10 s pass before. */
+  /** Resolves when the lines satisfy the condition. Throws if the stream ends first, or after 10 s. */
   async until(condition: (lines: readonly Line[]) => boolean): Promise<readonly Line[]> {
     const late = AbortSignal.timeout(10_000)
     while (!condition(this.lines)) {
@@ -185,7 +185,7 @@ export class WatchStream {
         this.#wake()
       }
     } catch {
-      // Cut off, by us or by the server: the lines so far are what there is.
+      // Either side closed the connection. Keep the lines so far.
     }
     this.ended = true
     this.#wake()
@@ -213,7 +213,7 @@ export function configMap(name: string, data: Json = {}, metadata: Json = {}): J
   return { apiVersion: "v1", kind: "ConfigMap", metadata: { name, ...metadata }, data }
 }
 
-/** A definition with one version and the given schema of `spec`. */
+/** Builds a CRD with one version and the given schema for `spec`. */
 export function definition(plural: string, kind: string, spec: Json, more: Json = {}): ResourceDefinition {
   return {
     spec: {

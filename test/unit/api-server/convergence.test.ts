@@ -2,8 +2,8 @@ import test from "ava"
 import fc from "fast-check"
 import { configMap, configMaps, type Line, server, type WatchStream } from "./client.ts"
 
-// Several watchers, some filtered, some that come back after being away; random writes. What a watcher has pieced
-// together must equal what a list with the same selector says.
+// Makes random writes while several watchers run, some with selectors and some reconnecting. Each watcher's state must equal a
+// list with the same selector.
 
 const names = ["a", "b", "c", "d"]
 const step = fc.oneof(
@@ -69,7 +69,7 @@ test("every watcher converges to the listed state", async (t) => {
           watcher.seen = 0
         }
       }
-      // A bookmark at the last revision says that everything before it was told.
+      // A bookmark at the last revision means that all earlier events were delivered.
       const revision = api.revision()
       for (const watcher of watchers) {
         await watcher.watchStream.until((lines) =>

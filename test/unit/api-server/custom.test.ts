@@ -343,7 +343,7 @@ test("integers keep int64 precision in every encoding", async (t) => {
     "apiVersion: example.org/v1\nkind: Thing\nmetadata: {name: b}\nspec: {most: 9007199254740993, least: 1}\n"
   t.regex((await http.apply(`${things}/b?fieldManager=me`, yaml)).text, /"most":9007199254740993,"least":1\b/)
   t.regex((await http.merge(`${things}/a`, '{"spec":{"least":9007199254740993}}')).text, /"least":9007199254740993\b/)
-  // No int64, and so no whole number to Go.
+  // The number exceeds int64, so Go does not treat it as an integer.
   const { status, text } = await http.post(things, json("c").replace("9223372036854775807", "9223372036854775808"))
   t.is(status, 422)
   t.regex(text, /spec\.most in body must be of type integer/)

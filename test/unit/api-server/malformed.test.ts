@@ -3,7 +3,7 @@ import test from "ava"
 import fc from "fast-check"
 import { configMap, configMaps, definition, server, service, services } from "./client.ts"
 
-// Whatever a client sends gets an answer that names what is wrong: never a 500, never a crash.
+// Any malformed request gets a response that names the problem, and never a 500 or a crash.
 
 const things = "/apis/example.org/v1/namespaces/default/things"
 const thing = definition("things", "Thing", {
@@ -247,7 +247,7 @@ test("any JSON for any write gets a client error or works", async (t) => {
     ["POST", "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", "application/json"],
     ["DELETE", `${configMaps}/nothing`, "application/json"],
   ] as const
-  // Objects whose field names are those the server looks at, with values of every type.
+  // Objects with the field names that the server reads, and values of every type.
   const key = fc.constantFrom(
     ..."apiVersion kind metadata name namespace labels annotations finalizers managedFields ownerReferences spec status ports port protocol targetPort nodePort type clusterIP clusterIPs ipFamilies ipFamilyPolicy externalIPs selector loadBalancer ingress ip conditions addresses endpoints versions names group scope schema taints $patch $retainKeys $setElementOrder/ports op path value __proto__".split(
       " ",

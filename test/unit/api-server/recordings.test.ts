@@ -5,14 +5,14 @@ import { definitions } from "../../../kubernetes/resources/definitions.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { Counterparts, differences, type Exchange, latestTime } from "../../support/api-server/replay.ts"
 
-// Every recorded exchange of kubectl and curl with a real kube-apiserver 1.36, in order, against one embedded server.
-// `Counterparts` pairs what a server chooses (uids, versions, addresses); times are the recorded ones, by the clock.
+// Replays every recorded exchange of kubectl and curl with a real kube-apiserver 1.36, in order, against one embedded server.
+// `Counterparts` pairs server-generated values (uids, versions, addresses). The clock is set to the recorded times.
 
 function recording(name: string): Exchange[] {
   return JSON.parse(readFileSync(new URL(`../../support/recordings/${name}`, import.meta.url), "utf8")) as Exchange[]
 }
 
-/** Where ours is meant to differ, and why. Everything else must match. */
+/** The intended differences, with their reasons. Everything else must match. */
 const accepted: readonly { readonly when: (exchange: Exchange) => boolean; readonly reason: string }[] = [
   {
     when: ({ request }) => request.path.startsWith("/openapi/"),
@@ -44,11 +44,11 @@ const bodies: Readonly<Record<string, unknown>> = {
   },
 }
 
-/** When the objects of binary answers were made, as later answers say. */
+/** The creation time of the objects in binary responses, taken from later responses. */
 const binaryMs = Date.parse("2026-11-22T23:47:31Z")
 
 let nowMs = Date.parse("2026-11-22T23:44:57Z")
-/** Kinds of our own were not there. */
+/** The recorded server did not have Troupe's own kinds. */
 const recorded = definitions.filter(({ spec }) => spec.group === "metallb.io")
 const api = await startEmbeddedApi({ listen: [{}], definitions: recorded, nowMs: () => nowMs, bookmarkIntervalMs: 50 })
 const known = new Counterparts()
@@ -70,7 +70,7 @@ for (let i = 0; i < exchanges.length; i++) {
   const { command, request, response } = exchange
   const followers: Exchange[] = []
   if (isWatch(exchange)) {
-    // What came after under the same name happened while the watch was open.
+    // Later exchanges of the same command happened while the watch was open.
     for (let next = exchanges[i + 1]; next?.command === command; next = exchanges[i + 1]) {
       followers.push(next)
       i++
@@ -119,7 +119,7 @@ async function replay(exchange: Exchange, t: ExecutionContext): Promise<void> {
   t.deepEqual(differences(ordered(exchange.response.body), ordered(ours), known), [])
 }
 
-/** Opens the watch, repeats what happened meanwhile, and compares all lines once there are as many. */
+/** Opens the watch, replays the concurrent exchanges, and compares the lines once their number matches. */
 async function replayWatch(exchange: Exchange, followers: readonly Exchange[], t: ExecutionContext): Promise<void> {
   const expected = linesOf(exchange.response.body)
   const wantsBookmark = expected.some(isPlainBookmark)
@@ -150,7 +150,7 @@ async function* jsonLines(answer: Response): AsyncGenerator {
   }
 }
 
-/** Versions and identifiers inside the request are those of the recorded server. */
+/** Translates the recorded server's versions and identifiers in the request. */
 function translated(path: string): string {
   const version = (recorded: string) => known.of("version", recorded) ?? String(api.revision())
   return known
@@ -172,13 +172,13 @@ function linesOf(body: unknown): readonly unknown[] {
   return "lines" in body && Array.isArray(body.lines) ? body.lines : [body]
 }
 
-/** One that only tells the version, which a server sends when it likes. */
+/** Returns true for a bookmark that has only a version, which a server may send at any time. */
 function isPlainBookmark(line: unknown): boolean {
   const text = JSON.stringify(line)
   return text.startsWith('{"type":"BOOKMARK"') && !text.includes("initial-events-end")
 }
 
-/** Groups and resources have no order that means anything. */
+/** Sorts groups and resources, whose order has no meaning. */
 function ordered(body: unknown): unknown {
   if (typeof body !== "object" || body === null || !("kind" in body) || !("items" in body)) return body
   if (body.kind !== "APIGroupDiscoveryList" || !Array.isArray(body.items)) return body

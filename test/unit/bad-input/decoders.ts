@@ -17,13 +17,13 @@ import { decodeNodeMeta, encodeNodeMeta } from "../../../cluster/node-meta.ts"
 import { ip } from "../../support/announcer/facts.ts"
 import type { Mutator } from "./mutator.ts"
 
-/** One decoder under fire: what it is given to begin with, and what must hold of what it makes of anything. */
+/** A decoder to fuzz, with its seed inputs and the invariants of its results. */
 export interface Target {
   readonly name: string
-  /** Good inputs, to be spoiled. */
+  /** Valid inputs to mutate. */
   readonly good: readonly Uint8Array[]
   readonly maxBytes: number
-  /** A sentence when something is wrong with the outcome; an exception is wrong in any case. */
+  /** Returns a message if the result violates an invariant. An exception is always a failure. */
   try(bytes: Uint8Array): string | undefined
 }
 
@@ -38,8 +38,8 @@ const answers = new Map<Ip, "here" | "elsewhere">([
 const request4 = { mac: clientMac, senderIp: ip("192.0.2.1"), target: vip }
 const request6 = { mac: clientMac, senderIp: ip("fe80::2"), target: vip6 }
 
-/** Nothing of a reply may go to all, come from another than us, or be about another address than the one asked for. */
-function judged(
+/** A reply must not be broadcast, must have the interface's source MAC, and must be about the requested address. */
+function checkReply(
   verdict: ReturnType<typeof respondToArp | typeof respondToNdp>,
   request: Uint8Array,
 ): string | undefined {
@@ -99,7 +99,7 @@ export const targets: readonly Target[] = [
       ...gratuitousFrames(clientMac, vip),
     ],
     maxBytes: 120,
-    try: (bytes) => judged(respondToArp(bytes, ours, answers), bytes),
+    try: (bytes) => checkReply(respondToArp(bytes, ours, answers), bytes),
   },
   {
     name: "ARP claims",
@@ -111,7 +111,7 @@ export const targets: readonly Target[] = [
     name: "neighbour solicitations",
     good: [solicitationFrame({ ...request6, to: undefined }), solicitationFrame({ ...request6, to: ours })],
     maxBytes: 160,
-    try: (bytes) => judged(respondToNdp(bytes, ours, answers), bytes),
+    try: (bytes) => checkReply(respondToNdp(bytes, ours, answers), bytes),
   },
   {
     name: "neighbour advertisements",
@@ -140,7 +140,7 @@ export const targets: readonly Target[] = [
     maxBytes: 400,
     try: (bytes) => shaped(decodePacket(encrypt(bytes, { key, nonce }, label), sealed)),
   },
-  { name: "gossip streams", good: [stream], maxBytes: 500, try: streamed },
+  { name: "gossip streams", good: [stream], maxBytes: 500, try: decodeInChunks },
   {
     name: "LZW",
     good: [encodeCompressed(compound).subarray(4)],
@@ -173,8 +173,8 @@ function shaped(result: { readonly ok: boolean; readonly error?: unknown }): str
   return result.ok || result.error !== undefined ? undefined : "neither a value nor a reason"
 }
 
-/** In pieces, as TCP brings it. */
-function streamed(bytes: Uint8Array): string | undefined {
+/** Decodes the bytes in chunks, as TCP delivers them. */
+function decodeInChunks(bytes: Uint8Array): string | undefined {
   const decoder = new StreamDecoder(security, "request")
   for (let at = 0; at < bytes.length; at += 300) {
     const result = decoder.push(bytes.subarray(at, at + 300))
@@ -183,8 +183,8 @@ function streamed(bytes: Uint8Array): string | undefined {
   return undefined
 }
 
-/** The first thing that went wrong, with the bytes. */
-export function fire(target: Target, mutator: Mutator, count: number): string | undefined {
+/** Returns the first failure, with its input bytes. */
+export function fuzz(target: Target, mutator: Mutator, count: number): string | undefined {
   for (let i = 0; i < count; i++) {
     const bytes = mutator.next(target.good, target.maxBytes)
     try {

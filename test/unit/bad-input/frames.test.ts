@@ -1,5 +1,5 @@
-// Frames that no honest host would send, into whole speakers: no actor dies, nobody is answered who should not be, no
-// address moves, and what was wrong is counted.
+// Sends malformed frames to whole speakers. No actor may crash, no wrong reply may be sent, no address may move, and the
+// errors must be counted.
 import test from "ava"
 import { arpRequestFrame } from "../../../protocols/arp/claim.ts"
 import type { Environment } from "../../../supervision/environment.ts"
@@ -75,7 +75,7 @@ test("an interface without an IPv4 address answers ARP and monitors leaders", as
   )
 })
 
-/** Gossip has its network; what announces has only a link-local address. */
+/** Gossip has its own network, and the announcing interface has only a link-local address. */
 function withoutIpv4(environment: Environment): Environment {
   const { packets } = environment
   const interfaces: typeof packets.interfaces = () => {

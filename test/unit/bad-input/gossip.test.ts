@@ -1,4 +1,4 @@
-// A ring among neighbours that mean harm, or know no better: what they say is dropped and counted, and the ring goes on.
+// Tests a ring among hostile or misconfigured neighbours. Their packets are dropped and counted, and the ring keeps working.
 import test from "ava"
 import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"

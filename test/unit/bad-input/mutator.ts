@@ -1,6 +1,6 @@
 import { fixedRandom } from "../../support/gossip/random.ts"
 
-/** Bytes that are wrong in one way or another: most of them good ones spoiled, since pure chance rarely gets far in. */
+/** Generates malformed inputs. Most are mutations of valid ones, because random bytes rarely get far into a decoder. */
 export class Mutator {
   readonly #random: { u32(): number }
 
@@ -16,7 +16,7 @@ export class Mutator {
     return bytes
   }
 
-  /** As it is, cut short, longer than it says, or with the end of another one. */
+  /** Returns the input unchanged, truncated, extended, or spliced with the end of another one. */
   #sized(from: Uint8Array, maxBytes: number): Uint8Array {
     switch (this.#below(6)) {
       case 0:
@@ -39,7 +39,7 @@ export class Mutator {
       case 1:
         bytes[at] = this.#below(256)
         return
-      // A length that lies: nothing, everything, one more or one less.
+      // A wrong length: zero, the maximum, or off by one.
       case 2:
         bytes[at] = [0, 0xff, (bytes[at] ?? 0) + 1, (bytes[at] ?? 0) - 1][this.#below(4)] ?? 0
         return

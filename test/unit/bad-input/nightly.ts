@@ -1,7 +1,7 @@
-// Millions of bad inputs for each decoder: `node bin/with-node.mjs test/unit/bad-input/nightly.ts [--inputs 5000000] [--seed N]`.
-// Ends with 1 and the bytes at the first that does harm.
+// Fuzzes each decoder with millions of inputs: `node bin/with-node.mjs test/unit/bad-input/nightly.ts [--inputs 5000000]
+// [--seed N]`. At the first failure it prints the input and exits with 1.
 import { parseArgs } from "node:util"
-import { fire, targets } from "./decoders.ts"
+import { fuzz, targets } from "./decoders.ts"
 import { Mutator } from "./mutator.ts"
 
 const { values } = parseArgs({
@@ -13,7 +13,7 @@ const { values } = parseArgs({
 console.log(`seed ${values.seed}`)
 for (const target of targets) {
   const beganMs = performance.now()
-  const wrong = fire(target, new Mutator(Number(values.seed)), Number(values.inputs))
+  const wrong = fuzz(target, new Mutator(Number(values.seed)), Number(values.inputs))
   if (wrong !== undefined) {
     console.log(wrong)
     process.exitCode = 1

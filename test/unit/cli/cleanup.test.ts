@@ -1,4 +1,4 @@
-// What is left of Troupe after going back to MetalLB.
+// Tests the removal of Troupe's leftovers after a return to MetalLB.
 import test from "ava"
 import { execFile } from "node:child_process"
 import { isObject, listOf, objectAt } from "../../../kubernetes/client/json.ts"

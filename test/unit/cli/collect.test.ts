@@ -37,12 +37,12 @@ async function unusedPort(): Promise<number> {
   return port
 }
 
-/** Where a text is found: as it is, or in what something in the archive says in base64. */
+/** Returns the files that contain the secret, in plain text or in base64. */
 function leaks(files: ReadonlyMap<string, string>, secret: string): readonly string[] {
   const found: string[] = []
   for (const [name, content] of files) {
     const decoded = [...content.matchAll(/[A-Za-z0-9+/_-]{12,}/g)].flatMap(([text]) =>
-      // It may begin anywhere in the run.
+      // The base64 text may start at any offset.
       [0, 1, 2, 3].map((skip) => Buffer.from(text.slice(skip), "base64").toString("latin1")),
     )
     if (content.includes(secret)) found.push(`${name}: ${content.split("\n").find((line) => line.includes(secret))}`)
@@ -51,7 +51,7 @@ function leaks(files: ReadonlyMap<string, string>, secret: string): readonly str
   return found
 }
 
-async function environment(t: ExecutionContext) {
+async function setUp(t: ExecutionContext) {
   const set = await stage()
   t.teardown(set.close)
   const gateway = await podGateway(set.api.url, token)
@@ -84,7 +84,7 @@ async function environment(t: ExecutionContext) {
 }
 
 test.serial("the archive has objects, logs, explanations and the daemons' status", async (t) => {
-  const { api, directory, controller, gateway, kubeconfig, pod, collect } = await environment(t)
+  const { api, directory, controller, gateway, kubeconfig, pod, collect } = await setUp(t)
   api.objects.put({ apiVersion: "v1", kind: "Node", metadata: { name: "node-1" } })
   api.objects.put(pool("p", "10.0.0.0/31", "fc00::/64"))
   for (const name of ["a", "b", "c"]) api.objects.put(service(name))
@@ -142,7 +142,7 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
     /^default\/a does not answer at .*\n\(what to do: .*\n\nService default\/a has 10\.0\.0\.[01] from pool p\n/,
   )
 
-  // Ports may not be forwarded: the controller is asked through the proxy. By default the archive is a file for its owner.
+  // Without port forwarding, the controller is queried through the proxy. By default only the owner can read the archive.
   gateway.forwards.clear()
   gateway.proxied.set("controller-1", path.join(directory, "controller.sock"))
   const file = await collected(["--kubeconfig", kubeconfig], directory)
@@ -157,7 +157,7 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
 })
 
 test.serial("the archive contains no secret", async (t) => {
-  const { api, gateway, pod, collect } = await environment(t)
+  const { api, gateway, pod, collect } = await setUp(t)
   const planted: string[] = [token]
   const plant = (where: string): string => {
     const secret = `PLANTED-${where}-${String(planted.length).padStart(4, "0")}`
@@ -229,7 +229,7 @@ test.serial("the archive contains no secret", async (t) => {
       "frr.conf": `router bgp 64512\n neighbor 192.0.2.1 password ${frr}\n`,
       "api-token": named,
       "settings.json": JSON.stringify({ nested: JSON.stringify({ clientSecret: json }) }),
-      // Its name does not say that it is secret. The Secret is written after the ConfigMap.
+      // The key's name does not mark it as secret. The Secret is written after the ConfigMap.
       "notes.txt": `the router wants ${basic}`,
     },
   })
@@ -279,7 +279,7 @@ test.serial("the archive contains no secret", async (t) => {
 })
 
 test.serial("size limits keep the newest logs and report omissions", async (t) => {
-  const { api, gateway, pod, collect } = await environment(t)
+  const { api, gateway, pod, collect } = await setUp(t)
   pod("speaker-1", "speaker")
   pod("speaker-2", "speaker")
   const line = (i: number) => `line ${String(i).padStart(7, "0")} ${"x".repeat(80)}\n`

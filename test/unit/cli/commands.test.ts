@@ -16,7 +16,7 @@ interface Ran {
   readonly err: string
 }
 
-/** The program itself, as a process. */
+/** Runs the program as a child process. */
 const troupe = (args: readonly string[], input = ""): Promise<Ran> =>
   new Promise((resolve) => {
     const child = execFile(
@@ -146,7 +146,7 @@ test("a cluster gives the same results as files", async (t) => {
   t.is(server.revision(), revision, "nothing was written")
 })
 
-/** What a Pod must have. */
+/** Adds the fields that a Pod requires. */
 const withContainers = ({ kind }: JsonObject, spec: JsonObject): JsonObject =>
   kind === "Pod" ? { ...spec, containers: [{ name: "speaker", image: "troupe" }] } : spec
 

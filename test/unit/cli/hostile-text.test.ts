@@ -33,7 +33,7 @@ const attacks: readonly (readonly [string, (text: string) => unknown, (length: n
   ["the value of a label", validateLabelValue, (n) => `${"a.".repeat(n / 2)}!`],
 ]
 
-/** CPU time of this thread, the lesser of two: other programs run too. */
+/** Returns this thread's CPU time, as the minimum of two runs to reduce noise. */
 function cpuMs(run: () => void): number {
   const each = [0, 1].map(() => {
     const before = process.threadCpuUsage()
@@ -54,6 +54,6 @@ for (const [name, run, make] of attacks)
       for (let i = 0; i < pieces; i++) run(piece)
     })
     const wholeMs = cpuMs(() => void run(whole))
-    // As much text at once costs as much, or 16 times as much where each place is looked at again from each other.
+    // In linear time, the whole text costs as much as its pieces. In quadratic time it costs 16 times as much.
     t.true(wholeMs < 5 * Math.max(piecesMs, 20), `${piecesMs} ms in pieces, ${wholeMs} ms at once`)
   })

@@ -351,7 +351,7 @@ test("the check reads a real API server, sets the exit code, and writes nothing"
         resolve({ code: error === null ? 0 : Number(error.code), out }),
       ),
     )
-  // Where it runs is found, whatever the namespace.
+  // The installation is found regardless of the namespace flag.
   const { code, out } = await run("-n", "elsewhere")
   t.is(code, 2)
   t.regex(out, /^MetalLB v0\.16\.1 in metallb-system, installed by Helm release lb, /)

@@ -9,7 +9,7 @@ import { childEnvironment } from "../../support/child-environment.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
-/** What a shell does with the program: pipes that are slow, full or gone. */
+/** Tests the program with slow, full and closed pipes. */
 const start = (args: readonly string[], stdout: "pipe" | number = "pipe"): ChildProcess =>
   spawn(process.execPath, ["cli/main.ts", ...args], {
     stdio: ["pipe", stdout, "pipe"],
@@ -34,7 +34,7 @@ status: {}
 test("slow standard input is read completely", async (t) => {
   const child = start(["config", "check", "-f", "-"])
   const end = ended(child)
-  // More than a pipe holds: it is written once the program has begun to read, and has read all of it but a rest.
+  // The data exceeds the pipe's buffer, so the write completes only after the program has read most of it.
   await new Promise<void>((resolve) => child.stdin?.write(`#${" ".repeat(600_000)}\n`, () => resolve()))
   child.stdin?.end(pool)
   const { code, out, error } = await end
@@ -95,7 +95,7 @@ test("every help text fits 80 columns, and every command lists its exit codes", 
   }
 })
 
-/** `lab` is told how many nodes to build, `capture` which ones to ask. */
+/** In `lab` the flag is a number of nodes, and in `capture` a list of nodes. */
 const twofold: readonly unknown[] = ["--nodes"]
 
 test("a flag means the same in every command", (t) => {

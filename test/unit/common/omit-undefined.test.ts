@@ -42,7 +42,7 @@ test("types: each of several shapes keeps its own fields", (t) => {
   t.deepEqual(sent.slice(0, 2), [{ kind: "up" }, { kind: "down", error: "refused" }])
 })
 
-// What TypeScript must refuse. `npm run check -- types` fails where it does not.
+// TypeScript must reject these calls. `npm run check -- types` fails if it does not.
 test("types: a required field cannot be undefined, missing or misspelt", (t) => {
   const wrong: Route[] = [
     // @ts-expect-error: a route has a prefix

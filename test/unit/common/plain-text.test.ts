@@ -1,4 +1,4 @@
-// What a tenant writes into an annotation does not act on the terminal of who reads it, and fills no log.
+// A tenant's annotation must not control the reader's terminal or flood a log.
 import test from "ava"
 import { execFile } from "node:child_process"
 import fs from "node:fs"
@@ -8,7 +8,7 @@ import { jsonLog } from "../../../daemon/logging.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { machines, pool, service } from "../../support/cli/small-cluster.ts"
 
-/** Erases the screen, by the old and by the new way, sets a title, turns the text round, and goes on for long. */
+/** Clears the screen with 7-bit and 8-bit escapes, sets the title, reverses the text direction, and is very long. */
 const hostile = `\u001b[2J\u009b2J\u001b]0;title\u0007\r\u202e${"x".repeat(240_000)}`
 const acts = /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/u
 

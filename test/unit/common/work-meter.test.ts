@@ -9,7 +9,7 @@ function metered() {
   return { meter: createWorkMeter(() => nowMs), pass }
 }
 
-/** Bound → count, where there is one. */
+/** Returns the counts of the non-empty buckets, by bound. */
 const filled = ({ bounds, counts }: Histogram) =>
   Object.fromEntries(counts.flatMap((count, i) => (count === 0 ? [] : [[bounds[i] ?? "+Inf", count]])))
 
@@ -33,7 +33,7 @@ test("work in progress is visible before it ends, and is counted by result", (t)
   meter.begin("b")
   pass(1_000)
   t.like(meter.read(), { active: 2, unfinishedSeconds: 4, longestRunningSeconds: 3 })
-  // Added while it is worked on: it waits again.
+  // A key that is added during its processing is queued again.
   meter.add("a")
   t.like(meter.read(), { active: 2, depth: 1 })
   meter.end("a", "error")

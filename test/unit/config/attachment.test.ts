@@ -3,7 +3,7 @@ import { compile } from "../../../config/compile.ts"
 import type { BGPAdvertisementSpec, ConfigurationFacts, L2AdvertisementSpec } from "../../../config/facts.ts"
 import { bgpNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-/** Which advertisements a pool ends up with, and which of them cannot stand side by side. */
+/** Tests which advertisements are attached to a pool, and which ones conflict. */
 
 const nodes = [node("n1", { zone: "1" }), node("n2", { zone: "2" })]
 const zone = (value: string) => [{ matchLabels: { zone: value } }]

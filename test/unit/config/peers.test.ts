@@ -36,7 +36,7 @@ for (const [spec, want] of [
   [{ enableGracefulRestart: true }, { gracefulRestart: { seconds: 120 } }],
   [{ enableGracefulRestart: false, dualStackAddressFamily: false, disableMP: true }, {}],
   [{ vrf: "", dynamicASN: "", interface: "", password: "", passwordSecret: {}, connectTime: "" }, {}],
-  // RFC 4271 §4.2, §10, and a keepalive time that is one: a third of the hold time needs no saying.
+  // RFC 4271 §4.2, §10. A keepalive time of a third of the hold time is the default, and is omitted.
   [{ holdTime: "30s" }, { holdSeconds: 30 }],
   [{ keepaliveTime: "10s" }, { holdSeconds: 30, keepaliveSeconds: 10 }],
   [

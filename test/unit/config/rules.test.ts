@@ -3,7 +3,7 @@ import { compile } from "../../../config/compile.ts"
 import type { ConfigurationFacts, LabelSelector } from "../../../config/facts.ts"
 import { bgpNamed, l2Named, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-/** Rules that an API server, or common sense, keeps from most people. */
+/** Rules that are rarely violated, because an API server or common sense prevents it. */
 
 const texts = (facts: Partial<ConfigurationFacts>): string[] => {
   const result = compile({ ...nothing, ...facts })

@@ -5,11 +5,11 @@ import path from "node:path"
 import test from "ava"
 import { loadGossipSecret } from "../../../daemon/gossip-secret.ts"
 import { startDaemon } from "../../support/controller/daemon.ts"
-import { namespace, type Stage, stage } from "../../support/controller/processes.ts"
+import { namespace, type ControllerFixture, stage } from "../../support/controller/processes.ts"
 import { connectTo, memoryLog } from "../../support/kubernetes/client/fake-api.ts"
 import { until } from "../../support/supervision/harness.ts"
 
-let at: Stage
+let at: ControllerFixture
 test.before(async () => {
   at = await stage()
 })

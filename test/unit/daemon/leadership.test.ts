@@ -13,7 +13,7 @@ const isLease = ({ url }: Request) => url.pathname.includes("/leases")
 
 test("leader election starts after a temporary denial of the Lease", async (t) => {
   const api = await fakeApi()
-  // As an API server answers that has not read its roles yet.
+  // This is the response of an API server that has not loaded its roles yet.
   api.intercept(isLease, status(403, "Forbidden", "leases.coordination.k8s.io is forbidden: role not found"))
   const cluster = await connectTo(api)
   const lead = createLeadership(cluster, { flags, namespace, log: memoryLog() })

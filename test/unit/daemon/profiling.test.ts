@@ -9,7 +9,7 @@ interface Field {
   readonly bytes: Buffer
 }
 
-/** Protocol Buffers, as far as a profile goes: numbers and what has a length. */
+/** Decodes the Protocol Buffers wire types that a profile uses: varint and length-delimited. */
 function fieldsOf(bytes: Buffer): readonly Field[] {
   const fields: Field[] = []
   let at = 0
@@ -39,7 +39,7 @@ function fieldsOf(bytes: Buffer): readonly Field[] {
 const all = (fields: readonly Field[], number: number) => fields.filter((field) => field.number === number)
 const one = (fields: readonly Field[], number: number) => Number(all(fields, number)[0]?.value ?? 0n)
 function packed(bytes: Buffer): number[] {
-  // The same numbers, each with a tag of its own.
+  // The unpacked encoding, in which each number has its own tag.
   const numbers: number[] = []
   let value = 0n
   let shift = 0n
@@ -54,7 +54,7 @@ function packed(bytes: Buffer): number[] {
   return numbers
 }
 
-/** Function names, the innermost first, with the values; and the types of those. */
+/** Returns each sample's function names, innermost first, with its values, and the value types. */
 function read(bytes: Uint8Array) {
   const profile = fieldsOf(Buffer.from(bytes))
   const strings = all(profile, 6).map((field) => field.bytes.toString())

@@ -4,10 +4,10 @@ import { fileURLToPath } from "node:url"
 import test from "ava"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { until } from "../../support/supervision/harness.ts"
-import { namespace, type Stage, stage } from "../../support/controller/processes.ts"
+import { namespace, type ControllerFixture, stage } from "../../support/controller/processes.ts"
 
 const program = fileURLToPath(new URL("../../../bin/troupe.mjs", import.meta.url))
-let at: Stage
+let at: ControllerFixture
 test.before(async () => {
   at = await stage()
 })
@@ -28,7 +28,7 @@ for (const [what, options] of [
     const flags = [`--namespace=${namespace}`, `--kubeconfig=${at.kubeconfig()}`, "--webhook-mode=disabled"]
     const ports = ["--port=0", "--health-probe-port=0", `--debug-socket=${path.join(at.directory, "group.sock")}`]
     const child = spawn(process.execPath, [...options, program, "controller", ...flags, ...ports], {
-      // A process group of its own, as a shell or systemd makes it.
+      // Use a separate process group, as a shell or systemd does.
       detached: true,
       stdio: ["ignore", "pipe", "inherit"],
       env: childEnvironment,
@@ -36,7 +36,7 @@ for (const [what, options] of [
     t.teardown(() => child.kill("SIGKILL"))
     const group = -(child.pid ?? 0)
     child.stdout.on("data", (data) => {
-      // It has still to give up its Lease: the API server is in this process, which is busy with this line.
+      // The controller cannot have released its Lease yet, because the API server runs in this process, which is busy here.
       if (String(data).includes("starting shutdown")) process.kill(group, "SIGTERM")
     })
     const ended = new Promise((resolve) => child.on("close", (code, signal) => resolve(code ?? signal)))

@@ -22,7 +22,7 @@ async function opened(
   return served.value
 }
 
-/** Connections that send this and no more. */
+/** Opens connections that send `sent` and then stay idle. */
 async function openIdleClients(t: ExecutionContext, port: number, count: number, sent = "", localAddress = host) {
   const sockets: Socket[] = []
   for (let i = 0; i < count; i++) {

@@ -9,7 +9,7 @@ const report = (silent: Readonly<Record<string, number>>, ...answered: readonly 
 })
 const fine = { notReady: false, cordoned: false }
 const nodes = new Map(["alpha", "bravo", "charlie", "delta", "echo", "foxtrot"].map((name) => [name, fine]))
-/** delta is dead, and two speakers say so. */
+/** delta is dead, and two speakers report it. */
 const evidence: NodeEvidence = {
   node: "delta",
   reports: new Map([

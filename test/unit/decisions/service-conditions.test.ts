@@ -1,4 +1,4 @@
-// When a Service says that two nodes have an address of it, and when that it is over.
+// Tests when a Service's split-brain condition is set and cleared.
 import test from "ava"
 import { splitBrain, type Claim, conditionToWrite, reachable } from "../../../decisions/service-conditions.ts"
 import type { ServiceCondition } from "../../../config/facts.ts"
@@ -32,7 +32,7 @@ for (const [name, present, claims, expected] of rows) {
     const written = conditionToWrite(splitBrain, present, claims)
     if (expected === "Healed") t.like(written, { status: "False", reason: "Healed" })
     else t.deepEqual(written, expected === undefined ? undefined : conditionWith(expected))
-    // What was written is not written again.
+    // An unchanged condition is not written again.
     if (written !== undefined) t.is(conditionToWrite(splitBrain, written, claims), undefined)
   })
 }
@@ -42,7 +42,7 @@ test("a condition with positive polarity is False during a problem", (t) => {
   const wrong = conditionToWrite(reachable, undefined, [{ reason: "NoReply", message, fresh: true }])
   t.deepEqual(wrong, { status: "False", reason: "NoReply", message })
   t.like(conditionToWrite(reachable, wrong, []), { status: "True" })
-  // The word of the node itself is better, and proves nothing alone.
+  // The node's own report is more specific, but proves nothing alone.
   const own: Claim = { reason: "RequestsLost", message: "the ARP requests are lost", fresh: true }
   const both: readonly Claim[] = [{ reason: "NoReply", message, fresh: true }, own]
   t.like(conditionToWrite(reachable, wrong, both), { status: "False", reason: "RequestsLost" })

@@ -30,7 +30,7 @@ import {
   set,
 } from "../../support/cli/small-cluster.ts"
 
-/** What speakers see of the network, one fault at a time. Layer 2: n2 leads for 192.0.2.200. */
+/** Diagnoses the speakers' observations, one fault at a time. For layer 2, n2 leads 192.0.2.200. */
 
 const address = "192.0.2.200"
 const macs: Readonly<Record<string, string>> = {
@@ -123,7 +123,7 @@ const by = (node: string, seen: Seen): Observations => ({
   answers: Object.fromEntries(Object.entries(seen).map(([name, one]) => [name, { seen: one }])),
 })
 
-function judge(objects: readonly JsonObject[], network: NetworkEvidence, client?: string) {
+function verdictOf(objects: readonly JsonObject[], network: NetworkEvidence, client?: string) {
   return diagnose({ ...knownOf(objects, client), network })
 }
 
@@ -158,7 +158,7 @@ const {
   resolvers: [one = "", two = ""],
 } = planProbes(knownOf(layer2))
 
-/** What a healthy segment looks like, with this instead. */
+/** Returns the observations of a healthy segment, with overrides. */
 function segment(
   changes: {
     readonly found?: Partial<ResolutionObservation>
@@ -294,7 +294,7 @@ const faults: Readonly<Record<string, readonly [Cause, NetworkEvidence, string]>
 
 for (const [name, [cause, network, line]] of Object.entries(faults))
   test(name, (t) => {
-    const found = judge(layer2, network)
+    const found = verdictOf(layer2, network)
     t.is(found.line, `default/web ${line}`)
     t.is(found.cause, cause)
     t.true(found.fix.length + found.candidates.length > 0)
@@ -305,10 +305,10 @@ test("without access to BGP sessions, the Service's condition gives the speakers
   const condition = { type: "troupe.dev/Reachable", status: "False", reason: "NoSession", message }
   const reported = { ...web, status: { ...objectAt(web, "status"), conditions: [condition] } }
   const network = { kind: "skipped", reasons: "you may not forward ports" } as const
-  const byBgp = judge([...routed.filter((object) => object !== web), reported], network)
+  const byBgp = verdictOf([...routed.filter((object) => object !== web), reported], network)
   t.like(byBgp, { state: "broken", cause: "bgp-session-down", line: message })
   // This condition is about BGP, not about ARP.
-  t.is(judge([...layer2.filter((object) => object !== web), reported], network).state, "unknown")
+  t.is(verdictOf([...layer2.filter((object) => object !== web), reported], network).state, "unknown")
 })
 
 const routed = [
@@ -348,7 +348,7 @@ const byRouter = (outcome: ConnectionAttempt, back = returnPath(true)): NetworkE
 })
 
 test("a router with a session but without the route is detected", (t) => {
-  const found = judge(routed, byRouter(unreachable))
+  const found = verdictOf(routed, byRouter(unreachable))
   t.is(found.cause, "router-has-no-route")
   t.is(
     found.line,
@@ -357,29 +357,32 @@ test("a router with a session but without the route is detected", (t) => {
 })
 
 test("packet loss behind the router is detected", (t) =>
-  t.is(judge(routed, byRouter(silent)).cause, "router-does-not-forward"))
+  t.is(verdictOf(routed, byRouter(silent)).cause, "router-does-not-forward"))
 
 test("a reverse path filter is certain for a named client, and probable if packets were dropped", (t) => {
   const filtered = byRouter(silent, returnPath(false, 9))
-  const named = judge(routed, filtered, "203.0.113.2")
+  const named = verdictOf(routed, filtered, "203.0.113.2")
   t.like(named, { cause: "reverse-path-filter", certainty: "certain" })
   t.is(
     named.line,
     `default/web does not answer 203.0.113.2 at ${address}: the reverse path filter on eth0 of n1 drops client traffic`,
   )
-  t.like(judge(routed, filtered), { cause: "reverse-path-filter", certainty: "probable" })
+  t.like(verdictOf(routed, filtered), { cause: "reverse-path-filter", certainty: "probable" })
   // A filtered route without traffic is no failure.
-  t.is(judge(routed, byRouter(accepted, returnPath(false, 0))).state, "works")
-  t.is(judge(routed, byRouter(accepted), "203.0.113.2").state, "works")
+  t.is(verdictOf(routed, byRouter(accepted, returnPath(false, 0))).state, "works")
+  t.is(verdictOf(routed, byRouter(accepted), "203.0.113.2").state, "works")
 })
 
 test("the suggested commands work for a VLAN interface with a dot in its name", (t) => {
   const [arriving] = returnPath(false, 9).arriving
   const vlan = { ...returnPath(false, 9), arriving: arriving ? [{ ...arriving, interface: "eth0.100" }] : [] }
-  const filtered = judge(routed, byRouter(silent, vlan), "203.0.113.2")
+  const filtered = verdictOf(routed, byRouter(silent, vlan), "203.0.113.2")
   t.is(filtered.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.eth0/100.rp_filter=2")
   const found = { byBroadcast: probeResult([reply(leader), reply(one)]) }
-  const proxy = judge(layer2, segment({ found, interfaces: interfaces(eth0({ name: "eth0.100", proxyArp: true })) }))
+  const proxy = verdictOf(
+    layer2,
+    segment({ found, interfaces: interfaces(eth0({ name: "eth0.100", proxyArp: true })) }),
+  )
   t.is(proxy.fix.at(-1)?.run, "sysctl -w net.ipv4.conf.eth0/100.proxy_arp=0")
 })
 
@@ -387,25 +390,28 @@ test("the advice never replaces a default route", (t) => {
   const [arriving] = returnPath(false, 9).arriving
   const sources = [{ prefix: "0.0.0.0/0", accepted: false, returnInterface: "eth1", gateway: "10.0.0.1" }]
   const back = { ...returnPath(false, 9), arriving: arriving ? [{ ...arriving, sources }] : [] }
-  const found = judge(routed, byRouter(silent, back), "203.0.113.2")
+  const found = verdictOf(routed, byRouter(silent, back), "203.0.113.2")
   t.is(found.cause, "reverse-path-filter")
   t.is(found.fix[0]?.run, "ip route replace CLIENT-NETWORK via ROUTER dev eth0")
 })
 
 test("an address outside the nodes' subnets works only if a client has resolved it", (t) => {
   const outside = { own: interfaces(eth0({ addresses: ["10.0.0.2/24"] })), found: { isInSubnet: false } }
-  t.regex(judge(layer2, segment(outside)).line, /not fully tested: pool segment is outside all subnets of the nodes/)
-  t.is(judge(layer2, segment({ ...outside, clients: ["10.0.0.1"] })).state, "works")
+  t.regex(
+    verdictOf(layer2, segment(outside)).line,
+    /not fully tested: pool segment is outside all subnets of the nodes/,
+  )
+  t.is(verdictOf(layer2, segment({ ...outside, clients: ["10.0.0.1"] })).state, "works")
 })
 
 test("a missing return route to the client is detected", (t) => {
-  const found = judge(routed, byRouter(accepted), "198.18.0.1")
+  const found = verdictOf(routed, byRouter(accepted), "198.18.0.1")
   t.is(found.cause, "no-return-route")
 })
 
 test("without --from, the return path is checked for the last client", (t) => {
   const wayTo = (network: NetworkEvidence, client?: string) =>
-    judge(layer2, network, client).steps.find(({ step }) => step === "return-path")
+    verdictOf(layer2, network, client).steps.find(({ step }) => step === "return-path")
   t.like(wayTo(segment({ clients: ["203.0.113.2", "203.0.113.1"] })), {
     result: "passed",
     text: `${leader} reaches 203.0.113.2 (it sent an ARP request 12s ago) through eth0; the path beyond the nodes cannot be probed`,
@@ -413,24 +419,24 @@ test("without --from, the return path is checked for the last client", (t) => {
   const none = /^no client is known \(name one with --from\)$/
   t.regex(wayTo(segment())?.text ?? "", none)
   t.regex(wayTo(segment({ clients: ["2001:db8::7"] }))?.text ?? "", none)
-  // A router asks in place of the clients behind it.
+  // A router sends the ARP requests for the clients behind it.
   const behind = segment({ clients: ["10.0.0.1"] })
   t.regex(wayTo(behind)?.text ?? "", none)
-  const dropped = judge(layer2, segment({ clients: ["203.0.113.2"], returnPath: returnPath(false) }))
+  const dropped = verdictOf(layer2, segment({ clients: ["203.0.113.2"], returnPath: returnPath(false) }))
   t.like(dropped, { cause: "reverse-path-filter", certainty: "certain" })
   t.regex(dropped.line, /^default\/web does not answer 203\.0\.113\.2 at 192\.0\.2\.200: /)
-  t.is(judge(layer2, segment({ clients: ["198.18.0.1"] })).cause, "no-return-route")
+  t.is(verdictOf(layer2, segment({ clients: ["198.18.0.1"] })).cause, "no-return-route")
 })
 
 test("healthy", (t) => {
-  const layer = judge(layer2, segment())
+  const layer = verdictOf(layer2, segment())
   t.is(layer.state, "works")
   t.is(
     layer.line,
     `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. Cannot be tested from here: the path from outside clients.`,
   )
-  t.is(judge(routed, byRouter({ outcome: "accepted", afterMs: 1 })).state, "works")
-  // A node with an interface on another segment hears nothing there.
+  t.is(verdictOf(routed, byRouter({ outcome: "accepted", afterMs: 1 })).state, "works")
+  // A node with an interface on another segment receives nothing there.
   const elsewhere = answerers(one, leader, {
     interface: "eth1",
     ...deaf,
@@ -443,7 +449,7 @@ test("healthy", (t) => {
       ? { ...seen, answers: { ...seen.answers, answerers: { seen: [elsewhere, answerers(one, leader)] } } }
       : seen,
   )
-  t.is(judge(layer2, { kind: "probed", observations: more }).state, "works")
+  t.is(verdictOf(layer2, { kind: "probed", observations: more }).state, "works")
 })
 
 test("a Service that could not be probed is unknown", (t) => {
@@ -454,7 +460,7 @@ test("a Service that could not be probed is unknown", (t) => {
     ...seen,
     answers: { ...seen.answers, ...(seen.node !== leader && { answerers: late, ingress: late }) },
   }))
-  const found = judge(layer2, { kind: "probed", observations })
+  const found = verdictOf(layer2, { kind: "probed", observations })
   t.is(found.state, "unknown")
   t.regex(
     found.line,
@@ -499,7 +505,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
       metadata: { name: node, namespace: installNamespace },
       status: { node, peerName: "tor", peer: "192.0.2.1", bgpStatus: "Connect" },
     }))
-    const found = judge([...routed, ...states], { kind: "probed", observations })
+    const found = verdictOf([...routed, ...states], { kind: "probed", observations })
     t.is(found.cause, cause)
     t.regex(found.steps.find(({ result }) => result === "failed")?.text ?? "", /\(lost 12m ago\)$/)
     t.true(
@@ -527,7 +533,7 @@ for (const [reason, cause, reasons] of speakerReports)
       ...objectAt(web, "status"),
       conditions: [{ type: "troupe.dev/Reachable", status: "False", reason, message }],
     }
-    const found = judge([...layer2.filter((object) => object !== web), { ...web, status }], {
+    const found = verdictOf([...layer2.filter((object) => object !== web), { ...web, status }], {
       kind: "skipped",
       reasons: "you may not forward ports",
     })
@@ -538,8 +544,8 @@ for (const [reason, cause, reasons] of speakerReports)
 test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a Service that works", (t) => {
   const network = segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } })
   const cut: DiagnosisInput = { ...knownOf(layer2), gossipCuts: [[one, leader]] }
-  t.is(judge(layer2, network).certainty, "probable")
-  t.notRegex(JSON.stringify(judge(layer2, network)), /7946/)
+  t.is(verdictOf(layer2, network).certainty, "probable")
+  t.notRegex(JSON.stringify(verdictOf(layer2, network)), /7946/)
   t.regex(JSON.stringify(diagnose({ ...cut, network }).candidates), /7946/)
   t.regex(diagnose({ ...cut, network: segment() }).warnings.join(), /^gossip is cut/)
 })
@@ -553,14 +559,14 @@ test("a node that is cut off is not taken for a broken Pod network", (t) => {
 })
 
 test("a failure is cleared by a probe that passes, and not by silence", (t) => {
-  const again = combineAttempts(judge(layer2, segment({ ingress: silent })), judge(layer2, segment()))
+  const again = combineAttempts(verdictOf(layer2, segment({ ingress: silent })), verdictOf(layer2, segment()))
   t.like(again, { state: "works", warnings: [`an earlier attempt failed because TCP port 80 times out on ${leader}`] })
   const udp = [...layer2, service("web", { ip: address, spec: { ports: [{ protocol: "UDP", port: 80 }] } })]
-  const closed = judge(
+  const closed = verdictOf(
     udp,
     segment({ ingress: { ...unreachable, protocol: "UDP", unreachable: { by: address, why: "the port is closed" } } }),
   )
-  const quiet = judge(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
+  const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
   t.regex(quiet.line, /passed all possible checks: .* Cannot be tested from here: .*UDP port 80/)
   t.is(combineAttempts(closed, quiet).cause, "udp-port-closed")
 })

@@ -22,7 +22,7 @@ import {
 
 /** Diagnoses from the cluster's objects alone, without speakers. */
 
-const judge = (objects: readonly JsonObject[], more: Partial<ClusterState> = {}) => {
+const verdictOf = (objects: readonly JsonObject[], more: Partial<ClusterState> = {}) => {
   const index = buildDiagnosisIndex({
     objects: set(...objects),
     home: installNamespace,
@@ -347,7 +347,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
 
 for (const [name, [cause, objects, line]] of Object.entries(faults))
   test(name, (t) => {
-    const found = judge(objects)
+    const found = verdictOf(objects)
     t.is(found.line, `default/web ${line}`)
     t.is(found.cause, cause)
     t.is(found.state, "broken")
@@ -356,21 +356,21 @@ for (const [name, [cause, objects, line]] of Object.entries(faults))
 
 test("a controller that does not run is distinguished from one that does not write", (t) => {
   const waiting = [...healthy, service("web")]
-  t.like(judge(waiting, { controller: "does-not-run" }), {
+  t.like(verdictOf(waiting, { controller: "does-not-run" }), {
     cause: "controller-does-not-run",
     line: "default/web has no address: no controller is running",
   })
-  t.like(judge(waiting), { cause: "controller-does-not-write", certainty: "probable" })
+  t.like(verdictOf(waiting), { cause: "controller-does-not-write", certainty: "probable" })
 })
 
 test("the advice names existing objects for every installation method", (t) => {
-  const commands = (objects: readonly JsonObject[]) => judge(objects).fix.flatMap(({ run = [] }) => run)
-  // The chart calls the Deployment by the name of its release.
+  const commands = (objects: readonly JsonObject[]) => verdictOf(objects).fix.flatMap(({ run = [] }) => run)
+  // The chart names the Deployment after its release.
   t.deepEqual(commands([...healthy, service("web")]), [
     `kubectl -n ${installNamespace} logs -l component=controller --tail=50`,
   ])
   const nowhere = { nodeSelectors: [{ matchLabels: { rack: "9" } }] }
-  const elsewhere = judge([...routed, resource("BGPAdvertisement", "bgp", nowhere)])
+  const elsewhere = verdictOf([...routed, resource("BGPAdvertisement", "bgp", nowhere)])
   t.is(elsewhere.cause, "advertisement-for-no-node")
   t.deepEqual(elsewhere.fix[0]?.run, `kubectl -n ${installNamespace} edit bgpadvertisements`)
 })
@@ -384,24 +384,24 @@ test("a node's speaker is found regardless of the namespace's other Pods on it",
     status: { podIP: "192.0.2.8", conditions: [{ type: "Ready", status: "False" }] },
   })
   const starting = nodes.map((name) => pod(`controller-${name}`, "controller", name))
-  t.is(judge([...healthy, web, ...starting]).line, judge([...healthy, web]).line)
+  t.is(verdictOf([...healthy, web, ...starting]).line, verdictOf([...healthy, web]).line)
   const replaced = nodes.map((name) => pod(`speaker-before-${name}`, "speaker", name))
-  t.is(judge([...healthy, web, ...replaced]).line, judge([...healthy, web]).line)
+  t.is(verdictOf([...healthy, web, ...replaced]).line, verdictOf([...healthy, web]).line)
   const unready = nodes.map((name) => pod(`speaker-${name}`, "speaker", name))
-  t.is(judge([...healthy, web, ...unready]).cause, "no-speaker")
+  t.is(verdictOf([...healthy, web, ...unready]).cause, "no-speaker")
 })
 
 test("an invalid configuration is a warning while the previous one works", (t) => {
-  const found = judge([...healthy, web, peer("tor", { peerAddress: "nonsense" })])
+  const found = verdictOf([...healthy, web, peer("tor", { peerAddress: "nonsense" })])
   t.is(found.state, "unknown")
   t.regex(found.warnings.join(), /^the configuration is invalid \(BGPPeer tor: /)
 })
 
 test("healthy and unmanaged Services raise no alarm", (t) => {
-  t.like(judge([...healthy, web]), { state: "unknown" })
-  t.like(judge([...routed, session("n1", "Established", "")]), { state: "unknown" })
-  t.like(judge([...healthy, service("web", { spec: { loadBalancerClass: "x/y" } })]), { state: "unmanaged" })
-  t.like(judge([...healthy, service("web", { spec: { type: "ClusterIP" } })]), { state: "unmanaged" })
+  t.like(verdictOf([...healthy, web]), { state: "unknown" })
+  t.like(verdictOf([...routed, session("n1", "Established", "")]), { state: "unknown" })
+  t.like(verdictOf([...healthy, service("web", { spec: { loadBalancerClass: "x/y" } })]), { state: "unmanaged" })
+  t.like(verdictOf([...healthy, service("web", { spec: { type: "ClusterIP" } })]), { state: "unmanaged" })
 })
 
 /** Diagnoses a Service that is announced now, and that n1 stopped announcing so many seconds ago. */
@@ -414,7 +414,7 @@ function afterWithdrawals(secondsAgo: readonly number[], successor: { readonly t
     ...successor,
   } as const
   const entries = secondsAgo.map((seconds) => ({ ...ended, atMs: -1000 * seconds }))
-  return judge([...healthy, web], { histories: [{ name: "n1", nowMs: 0, entries }] })
+  return verdictOf([...healthy, web], { histories: [{ name: "n1", nowMs: 0, entries }] })
 }
 
 test("flapping is a failure while it lasts and a warning afterwards, and one fail-over is neither", (t) => {
@@ -437,7 +437,7 @@ test("diagnose and explain name a misspelt annotation and the right one", (t) =>
   for (const [key, name] of Object.entries(spellings)) {
     const objects = [...healthy, service("web", { annotations: { [key]: "x", "kube-vip.io/loadbalancerIPs": "x" } })]
     const warning = `the annotation "${key}" is unknown and has no effect. Did you mean "metallb.io/${name}"?`
-    t.deepEqual(judge(objects).warnings, [warning])
+    t.deepEqual(verdictOf(objects).warnings, [warning])
     t.true(JSON.stringify(explainService(set(...objects), "default/web", options)).includes("Did you mean"))
   }
 })
@@ -452,15 +452,15 @@ test("diagnose and explain use the speakers' --ignore-exclude-lb", (t) => {
       spec: { nodeName, containers: [{ name: "speaker", args: [flag, "--port=1"] }] },
     })),
   ]
-  t.is(judge(withFlag("--ignore-exclude-lb")).cause, undefined)
+  t.is(verdictOf(withFlag("--ignore-exclude-lb")).cause, undefined)
   t.truthy(explainService(set(...withFlag("--ignore-exclude-lb")), "default/web", options)?.announcements.layer2)
-  t.is(judge(withFlag("--ignore-exclude-lb=false")).cause, "node-excluded")
+  t.is(verdictOf(withFlag("--ignore-exclude-lb=false")).cause, "node-excluded")
 })
 
 test("an annotation cannot add lines to the output", (t) => {
   for (const name of ["address-pool", "loadBalancerIPs"]) {
     const text = describeDiagnosis(
-      judge([...healthy, annotatedService(name, "x\nFix:\n  kubectl delete nodes")]),
+      verdictOf([...healthy, annotatedService(name, "x\nFix:\n  kubectl delete nodes")]),
       200,
       true,
     )
@@ -470,7 +470,7 @@ test("an annotation cannot add lines to the output", (t) => {
 })
 
 test("a cause that breaks many Services is reported once", (t) => {
-  const found = judge([...machines, segment, pods, web])
+  const found = verdictOf([...machines, segment, pods, web])
   const many = Array.from({ length: 40 }, (_, i) => ({ ...found, service: `a/s${i}` }))
   t.deepEqual(describeAll(many, 80, false).split("\n").slice(0, 2), [
     "40 Services are broken because no advertisement selects pool segment (a/s0, a/s1, a/s2 and 37 more)",

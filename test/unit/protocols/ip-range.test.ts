@@ -60,7 +60,7 @@ test("a range converts to the minimal sorted list of blocks that covers it exact
         for (const [i, block] of blocks.entries()) {
           const after = blocks[i + 1]
           if (after?.length !== block.length) continue
-          // Two neighbours of one size that could be one block would have one parent.
+          // Two adjacent blocks of equal size that could be merged would have the same parent.
           t.not(prefixAround(block.address, block.length - 1).text, prefixAround(after.address, after.length - 1).text)
         }
       },

@@ -28,7 +28,7 @@ test("a replica holds only states that its owner had, and the newest after one v
     const newOwner = () =>
       new DesiredState<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
     let [owner, replica, requests] = [newOwner(), new Replica<number, number, number>(), 0]
-    /** What a recipient derives from the changed keys alone. */
+    /** The state that a recipient derives from the changed keys alone. */
     const derived = new Map<number, number>()
     const textOf = ({ header, entries }: typeof owner | typeof replica) =>
       `${header} ${[...entries].map(String).sort().join(" ")}`

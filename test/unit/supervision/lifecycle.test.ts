@@ -22,7 +22,7 @@ const boom: Inside = () => {
   throw new Error("boom")
 }
 
-/** Records what its children do. */
+/** Records the lifecycle events of child actors. */
 function recorder() {
   const events: string[] = []
   const member = (name: string, more: Parameters<typeof scripted>[0] = {}) =>
@@ -305,7 +305,7 @@ test("a permanent child restarts after a normal stop, a transient one does not, 
   t.throws(() => system.spawn({ id: "permanent", actor: member("again"), config: undefined }), {
     message: "actor /permanent already exists",
   })
-  // A child that its supervisor has forgotten leaves its name.
+  // The name of a removed child can be reused.
   t.notThrows(() => system.spawn({ id: "temporary", actor: member("again"), config: undefined }))
   await sim.settle(system.stop(), { withinMs })
 })

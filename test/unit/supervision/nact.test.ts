@@ -10,7 +10,7 @@ type CounterMessage =
   | { readonly kind: "add"; readonly by: number }
   | { readonly kind: "get"; readonly replyTo: ActorRef<number> }
 
-/** One of ours, as any actor of this project. */
+/** An ordinary Troupe actor. */
 const counter: Actor<undefined, number, CounterMessage> = {
   kind: "counter",
   start: () => 0,
@@ -58,7 +58,7 @@ interface Greeting {
 }
 type GreeterContext = ActorContext<Greeting, Ref<CounterMessage>>
 
-/** A plain function, as nact's documentation has them. */
+/** A plain function, as in nact's documentation. */
 function greet(greeted: number, { name, replyTo }: Greeting, { name: own }: GreeterContext): number {
   if (name === "") throw new Error("nobody to greet")
   dispatch(replyTo, `${own} greets ${name}, number ${greeted + 1}`)

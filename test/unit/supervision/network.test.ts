@@ -121,7 +121,7 @@ for (const address of ["127.0.0.1", "::1"]) {
       t.false(connection.send(Buffer.from("too late")))
       await until(() => client.events.length === 3 && server.events.length === 3)
       t.deepEqual([client.events.at(-1), server.events.at(-1)], ["closed", "closed"])
-      // Still known for the report.
+      // The address is still available for the report.
       t.is(connection.local?.address, address)
       listener.close()
     },
@@ -161,7 +161,7 @@ test("each TCP failure (refused, timeout, bad port, host name, foreign source) c
   for (const [target, expected] of cases) {
     const { events, handlers } = recorder()
     const connection = network.connectTcp(target, handlers)
-    // Not before the call has returned.
+    // No handler runs before the call has returned.
     t.deepEqual(events, [])
     await until(() => events.length > 0)
     connection.destroy()
@@ -174,7 +174,7 @@ test("each TCP failure (refused, timeout, bad port, host name, foreign source) c
 test("a TCP connection attempt times out", async (t) => {
   const full = await listen("127.0.0.1", () => recorder().handlers)
   const { events, handlers } = recorder()
-  // A time-out of nothing is over before the handshake is.
+  // A zero timeout expires before the handshake completes.
   const connection = network.connectTcp(to(full.local, { timeoutMs: 0 }), handlers)
   const endMs = clock.monotonicMs() + 20
   while (clock.monotonicMs() < endMs);

@@ -108,7 +108,7 @@ test("the back-off doubles up to its maximum and starts over after a quiet perio
     onExit(supervisor(policy, { a: { failures: 3, readySinceMs } }), "a", crash, nowMs, middle)[1]
   t.deepEqual(quiet(100, 600), [started(["a"], 10, 1)])
   t.deepEqual(quiet(100, 599), [started(["a"], 80, 4)])
-  // It never got ready, so it was never quiet.
+  // The child never became ready, so it had no quiet period.
   t.deepEqual(quiet(undefined, 10_000), [started(["a"], 80, 4)])
 })
 

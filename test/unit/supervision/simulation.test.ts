@@ -263,7 +263,7 @@ interface Member {
   readonly path: string
   readonly slowMs: number
 }
-/** Fails its first starts, starts and stops slowly if told so, and keeps a record of who is alive. */
+/** An actor that fails its first starts, optionally starts and stops slowly, and records which instances are alive. */
 function planned(
   plan: Plan,
   failures: Map<string, number>,
@@ -340,7 +340,7 @@ test("after any crashes, each permanent child runs exactly once, and stop leaves
         await sim.settle(system.stop(), { withinMs })
         t.is(system.counters().actors, 0)
         for (const path of paths) t.is(alive.get(path), 0, path)
-        // What was already in the run queue finds nobody; beyond it there is no timer and no message.
+        // Queued messages become dead letters. After that, no timer or message is left.
         await sim.runFor(0)
         const steps = sim.trace.length
         await sim.runFor(3_600_000)

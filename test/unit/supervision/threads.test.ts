@@ -72,21 +72,21 @@ const parentText = refTo<string>("/parent")
 const get = (replyTo: ActorRef<number>): WorkerMessage => ({ kind: "get", replyTo })
 
 test.serial("messages, asks and the tree cross into a thread and back", async (t) => {
-  const environment = withThread(t)
-  const { system } = environment
+  const running = withThread(t)
+  const { system } = running
   // The parent handles this right after its start, long before the worker has loaded.
-  environment.run((context) => context.send(worker, { kind: "add", by: 1 }))
-  await until(() => environment.started.length === 1)
-  t.deepEqual(environment.started[0], { thread: "worker", path: "/parent/worker", uid: 0 })
+  running.run((context) => context.send(worker, { kind: "add", by: 1 }))
+  await until(() => running.started.length === 1)
+  t.deepEqual(running.started[0], { thread: "worker", path: "/parent/worker", uid: 0 })
   for (let n = 0; n < 999; n++) system.send(worker, { kind: "add", by: 1 })
   t.deepEqual(await system.ask(worker, get, 10_000), { ok: true, value: 1_000 })
   t.deepEqual(await system.ask(refTo<WorkerMessage>("/parent/worker/child"), get, 10_000), { ok: true, value: 100 })
   system.send(worker, { kind: "relay", to: parentText, text: "hello" })
-  await until(() => environment.texts.length === 1)
-  t.deepEqual(environment.texts, ["hello"])
+  await until(() => running.texts.length === 1)
+  t.deepEqual(running.texts, ["hello"])
 
-  await until(async () => (await nodeAt(environment, "/parent/worker"))?.kind === "worker-root")
-  const node = await nodeAt(environment, "/parent/worker")
+  await until(async () => (await nodeAt(running, "/parent/worker"))?.kind === "worker-root")
+  const node = await nodeAt(running, "/parent/worker")
   t.is(node?.thread, "worker")
   t.is(node?.status, "running")
   t.deepEqual(
@@ -106,75 +106,71 @@ for (const [kind, error] of [
   ["late-reject", "rejected later"],
 ] as const) {
   test.serial(`a thread that ends by ${kind} is restarted with its state, and the reason is reported`, async (t) => {
-    const environment = withThread(t)
-    await until(() => environment.started.length === 1)
-    environment.system.send(worker, { kind: "add", by: 5 })
-    environment.system.send(worker, { kind })
-    await until(() => environment.started.length === 2)
-    t.deepEqual(await environment.system.ask(worker, get, 10_000), { ok: true, value: 0 })
-    const node = await nodeAt(environment, "/parent/worker")
+    const running = withThread(t)
+    await until(() => running.started.length === 1)
+    running.system.send(worker, { kind: "add", by: 5 })
+    running.system.send(worker, { kind })
+    await until(() => running.started.length === 2)
+    t.deepEqual(await running.system.ask(worker, get, 10_000), { ok: true, value: 0 })
+    const node = await nodeAt(running, "/parent/worker")
     t.is(node?.restarts, 1)
     t.is(node?.lastError, error)
-    await environment.system.stop()
+    await running.system.stop()
   })
 }
 
 test.serial("a thread that hangs is terminated and restarted", async (t) => {
-  const environment = withThread(t, { silentMs: 500 })
-  await until(() => environment.started.length === 1)
-  environment.system.send(worker, { kind: "hang" })
-  await until(() => environment.started.length === 2)
-  t.regex((await nodeAt(environment, "/parent/worker"))?.lastError ?? "", /^no reply to pings for \d+ ms$/)
-  await environment.system.stop()
+  const running = withThread(t, { silentMs: 500 })
+  await until(() => running.started.length === 1)
+  running.system.send(worker, { kind: "hang" })
+  await until(() => running.started.length === 2)
+  t.regex((await nodeAt(running, "/parent/worker"))?.lastError ?? "", /^no reply to pings for \d+ ms$/)
+  await running.system.stop()
 })
 
 test.serial("a hung thread shows as unreachable, and can be killed before its timeout", async (t) => {
-  const environment = withThread(t)
-  await until(() => environment.started.length === 1)
-  environment.system.send(worker, { kind: "hang" })
-  t.is((await nodeAt(environment, "/parent/worker"))?.status, "unreachable")
-  t.true(await environment.system.kill("/parent/worker", "enough"))
-  await until(() => environment.started.length === 2)
-  t.is((await nodeAt(environment, "/parent/worker"))?.lastError, "enough")
+  const running = withThread(t)
+  await until(() => running.started.length === 1)
+  running.system.send(worker, { kind: "hang" })
+  t.is((await nodeAt(running, "/parent/worker"))?.status, "unreachable")
+  t.true(await running.system.kill("/parent/worker", "enough"))
+  await until(() => running.started.length === 2)
+  t.is((await nodeAt(running, "/parent/worker"))?.lastError, "enough")
 })
 
 test.serial("a busy parent thread does not make a worker count as hung", async (t) => {
-  const environment = withThread(t, { silentMs: 500 })
-  await until(() => environment.started.length === 1)
+  const running = withThread(t, { silentMs: 500 })
+  await until(() => running.started.length === 1)
   const endMs = performance.now() + 1_500
   while (performance.now() < endMs);
-  t.deepEqual(await environment.system.ask(worker, get, 10_000), { ok: true, value: 0 })
-  t.is(environment.started.length, 1)
-  t.is(environment.system.counters().restarts, 0)
-  await environment.system.stop()
+  t.deepEqual(await running.system.ask(worker, get, 10_000), { ok: true, value: 0 })
+  t.is(running.started.length, 1)
+  t.is(running.system.counters().restarts, 0)
+  await running.system.stop()
 })
 
 test.serial("an ask across threads fails at once when the worker dies", async (t) => {
-  const environment = withThread(t)
-  await until(() => environment.started.length === 1)
-  const response = environment.system.ask<WorkerMessage, number>(
-    worker,
-    (replyTo) => ({ kind: "never", replyTo }),
-    60_000,
-  )
-  const inside = environment.system.ask<WorkerMessage, number>(
+  const running = withThread(t)
+  await until(() => running.started.length === 1)
+  const response = running.system.ask<WorkerMessage, number>(worker, (replyTo) => ({ kind: "never", replyTo }), 60_000)
+  const inside = running.system.ask<WorkerMessage, number>(
     refTo<WorkerMessage>("/parent/worker/child"),
     (replyTo) => ({ kind: "never", replyTo }),
     60_000,
   )
   const startMs = performance.now()
-  environment.system.send(worker, { kind: "exit" })
+  running.system.send(worker, { kind: "exit" })
   const [answer, answerInside] = await Promise.all([response, inside])
   t.true(performance.now() - startMs < 10_000)
   for (const each of [answer, answerInside])
     t.like(each, { ok: false, error: { kind: "exit", exit: { reason: "crash" } } })
-  await environment.system.stop()
+  await running.system.stop()
 })
 
 test.serial("threads reach each other, ask each other and watch each other", async (t) => {
-  const environment = withThread(t, { ids: ["a", "b"] })
-  await until(() => environment.started.length === 2)
-  const { system } = environment
+  const running = withThread(t, { ids: ["a", "b"] })
+  await until(() => running.started.length === 2)
+  const { system } = running
   const [a, b] = [refTo<WorkerMessage>("/parent/a"), refTo<WorkerMessage>("/parent/b")]
   const answer = await system.ask<WorkerMessage, string>(a, (replyTo) => ({ kind: "ask", to: b, replyTo }), 10_000)
   t.deepEqual(answer, { ok: true, value: "got 0" })
@@ -188,53 +184,53 @@ test.serial("threads reach each other, ask each other and watch each other", asy
   )
   system.send(a, { kind: "watch", target: refTo("/parent/b/child"), notify: parentText })
   system.send(a, { kind: "watch", target: missing, notify: parentText })
-  await until(() => environment.texts.length === 1)
-  t.deepEqual(environment.texts, ["/parent/c gone"])
-  // A round trip through a proves that its watch has gone out before b is told to die.
+  await until(() => running.texts.length === 1)
+  t.deepEqual(running.texts, ["/parent/c gone"])
+  // A round trip through a proves that its watch was sent before b is killed.
   await system.ask<WorkerMessage, string>(a, (replyTo) => ({ kind: "ask", to: b, replyTo }), 10_000)
   system.send(b, { kind: "exit" })
-  await until(() => environment.texts.length === 2)
-  t.is(environment.texts[1], "/parent/b/child crash")
+  await until(() => running.texts.length === 2)
+  t.is(running.texts[1], "/parent/b/child crash")
   await system.stop()
 })
 
 test.serial("a child inside a thread is restarted there, and can be killed from outside", async (t) => {
-  const environment = withThread(t)
-  await until(() => environment.started.length === 1)
+  const running = withThread(t)
+  await until(() => running.started.length === 1)
   const child = refTo<WorkerMessage>("/parent/worker/child")
-  environment.run((context) => context.watch(child, (exit) => ({ exit })))
-  await environment.system.ask(child, get, 10_000)
-  t.true(await environment.system.kill("/parent/worker/child", "test"))
-  await until(() => environment.exits.length === 1)
-  t.like(environment.exits[0], { path: "/parent/worker/child", reason: "crash", error: "test" })
-  await until(async () => (await nodeAt(environment, "/parent/worker/child"))?.restarts === 1)
-  t.false(await environment.system.kill("/parent/worker/nobody"))
-  t.false(await environment.system.kill("/parent/nobody/either"))
-  t.is(environment.started.length, 1)
-  await environment.system.stop()
+  running.run((context) => context.watch(child, (exit) => ({ exit })))
+  await running.system.ask(child, get, 10_000)
+  t.true(await running.system.kill("/parent/worker/child", "test"))
+  await until(() => running.exits.length === 1)
+  t.like(running.exits[0], { path: "/parent/worker/child", reason: "crash", error: "test" })
+  await until(async () => (await nodeAt(running, "/parent/worker/child"))?.restarts === 1)
+  t.false(await running.system.kill("/parent/worker/nobody"))
+  t.false(await running.system.kill("/parent/nobody/either"))
+  t.is(running.started.length, 1)
+  await running.system.stop()
 })
 
 test.serial("killing a thread actor terminates its worker", async (t) => {
-  const environment = withThread(t)
-  await until(() => environment.started.length === 1)
-  const before = await nodeAt(environment, "/parent/worker")
-  t.true(await environment.system.kill("/parent/worker", "chaos"))
-  await until(() => environment.started.length === 2)
-  const after = await nodeAt(environment, "/parent/worker")
+  const running = withThread(t)
+  await until(() => running.started.length === 1)
+  const before = await nodeAt(running, "/parent/worker")
+  t.true(await running.system.kill("/parent/worker", "chaos"))
+  await until(() => running.started.length === 2)
+  const after = await nodeAt(running, "/parent/worker")
   t.is(after?.lastError, "chaos")
   t.not(after?.uid, before?.uid)
-  environment.system.send({ ...worker, uid: before?.uid ?? 0 }, { kind: "add", by: 1 })
-  t.is(environment.dead.at(-1)?.reason, "stale")
-  await environment.system.stop()
+  running.system.send({ ...worker, uid: before?.uid ?? 0 }, { kind: "add", by: 1 })
+  t.is(running.dead.at(-1)?.reason, "stale")
+  await running.system.stop()
 })
 
 test.serial("a busy thread rejects excess messages, and the flow resumes afterwards", async (t) => {
-  const environment = withThread(t)
-  await until(() => environment.started.length === 1)
-  const { system } = environment
+  const running = withThread(t)
+  await until(() => running.started.length === 1)
+  const { system } = running
   system.send(worker, { kind: "block", ms: 300 })
   for (let n = 0; n < 20_000; n++) system.send(worker, { kind: "add", by: 1 })
-  const refused = environment.dead.filter((letter) => letter.reason === "thread-busy").length
+  const refused = running.dead.filter((letter) => letter.reason === "thread-busy").length
   t.true(refused > 10_000 && refused < 20_000, `${refused} refused`)
   await until(async () => {
     const response = await system.ask(worker, get, 1_000)
@@ -244,27 +240,27 @@ test.serial("a busy thread rejects excess messages, and the flow resumes afterwa
 })
 
 test.serial("a message that cannot be cloned is one dead letter and affects no other message", async (t) => {
-  const environment = withThread(t)
-  await until(() => environment.started.length === 1)
-  const { system } = environment
+  const running = withThread(t)
+  await until(() => running.started.length === 1)
+  const { system } = running
   system.send(worker, { kind: "add", by: 1 })
   system.send(worker, { kind: "add", by: 1, extra: () => {} } as WorkerMessage)
   system.send(worker, { kind: "add", by: 1 })
   t.deepEqual(await system.ask(worker, get, 10_000), { ok: true, value: 2 })
   t.deepEqual(
-    environment.dead.map(({ reason }) => reason),
+    running.dead.map(({ reason }) => reason),
     ["not-cloneable"],
   )
   await system.stop()
 })
 
 test.serial("a thread whose start fails is retried, and can be stopped meanwhile", async (t) => {
-  const environment = withThread(t, { config: { failStart: true } })
-  await until(async () => ((await nodeAt(environment, "/parent/worker"))?.restarts ?? 0) >= 2)
-  t.is((await nodeAt(environment, "/parent/worker"))?.lastError, "cannot start")
-  t.is(environment.started.length, 0)
-  await environment.system.stop()
-  t.is(environment.system.counters().actors, 0)
+  const running = withThread(t, { config: { failStart: true } })
+  await until(async () => ((await nodeAt(running, "/parent/worker"))?.restarts ?? 0) >= 2)
+  t.is((await nodeAt(running, "/parent/worker"))?.lastError, "cannot start")
+  t.is(running.started.length, 0)
+  await running.system.stop()
+  t.is(running.system.counters().actors, 0)
 })
 
 test.serial("a stop does not wait for a thread that hangs in a handler or in its start", async (t) => {
@@ -286,13 +282,13 @@ test.serial("a thread waits for its first configuration, and restarts at once af
   const config = new Promise<WorkerConfig>((resolve) => {
     arrives = resolve
   })
-  const environment = withThread(t, { config })
-  await until(async () => (await nodeAt(environment, "/parent/worker"))?.status === "starting")
-  t.is(environment.started.length, 0)
+  const running = withThread(t, { config })
+  await until(async () => (await nodeAt(running, "/parent/worker"))?.status === "starting")
+  t.is(running.started.length, 0)
   arrives({})
-  await until(() => environment.started.length === 1)
-  await environment.system.kill("/parent/worker", "for a test")
-  await until(() => environment.started.length === 2)
+  await until(() => running.started.length === 1)
+  await running.system.kill("/parent/worker", "for a test")
+  await until(() => running.started.length === 2)
 
   const never = withThread(t, { config: new Promise(() => {}) })
   await until(async () => (await nodeAt(never, "/parent/worker"))?.status === "starting")
@@ -340,7 +336,7 @@ requires(linux).serial("a thread that blocks in a system call still replies, res
   const sleeper = refTo<SleeperMessage>("/parent/sleeper")
   await until(() => started === 1)
   const after = (replyTo: ActorRef<number>): SleeperMessage => ({ kind: "after", ms: 3_000, replyTo })
-  // Longer than its silence may be: the pings were answered meanwhile.
+  // This exceeds the hang timeout, so the thread must have answered pings meanwhile.
   const response = await running.system.ask(sleeper, after, 20_000)
   t.true(response.ok && response.value >= 3_000)
   t.is(started, 1)

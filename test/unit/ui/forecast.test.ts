@@ -36,7 +36,7 @@ test("a pool that released one address and assigned three in four days is full a
     entry(3, "address-given", "192.0.2.3"),
     entry(3, "address-given", "192.0.2.4"),
   ]
-  // Two more in four days, and twelve are free.
+  // Usage grew by two in four days, and twelve are free.
   t.is(estimateFullInMs(pool, past, 4 * dayMs), 24 * dayMs)
 })
 

@@ -52,7 +52,7 @@ test("untrusted text cannot move the cursor or add lines", (t) => {
   )
 })
 
-/** Colours alone: anything else is left in. */
+/** Strips only colour sequences, so that any other control character remains. */
 const stripColours = (line: string): string => line.replaceAll(/\p{Cc}\[\d+m/gu, "")
 
 test("scrolling stops at the end of the list, and one key moves back", (t) => {

@@ -4,7 +4,7 @@ import { checkRequest } from "../../../ui/web/guard.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
 import { noContent } from "../../support/dashboard/no-content.ts"
 
-/** What a browser cannot be made to send by a page: any header, any host name. */
+/** Sends a request with any header and host name, which a page in a browser could not. */
 function get(port: string, path: string, headers: http.OutgoingHttpHeaders): Promise<http.IncomingMessage> {
   return new Promise((resolve, reject) => {
     http
@@ -29,7 +29,7 @@ test("requests need the token, the right host and the same origin", async (t) =>
   const dashboard = await serveDashboard({ ...noContent, model: async () => `{"version":"1"}` }, 0)
   try {
     const [, port = "", token] = /^http:\/\/127\.0\.0\.1:(\d+)\/#token=(.+)$/.exec(dashboard.address) ?? []
-    // The lab's screen has 80 columns, and cuts what is longer.
+    // The lab's screen has 80 columns, and truncates longer lines.
     t.true(dashboard.address.length <= 48, dashboard.address)
     const host = `127.0.0.1:${port}`
     const authorization = `Bearer ${token}`

@@ -4,7 +4,7 @@ import { usePermittedCapabilities } from "../../../../io/capabilities.ts"
 import { packetPort } from "../../../../io/packet-port.ts"
 import { createRawLoop } from "../../../../io/raw-loop.ts"
 
-// Runs in the image, bundled: may a thread, as the speaker has them, open a packet socket?
+// Runs bundled in the image, and checks whether a worker thread may open a packet socket.
 if (isMainThread) {
   const thread = new Worker(fileURLToPath(import.meta.url))
   thread.on("exit", (code) => process.exit(code))

@@ -28,7 +28,7 @@ interface Snapshot {
   readonly kind: string
   readonly descriptors: number
 }
-/** Scheduling on a machine that does other things too; far below the second that an idle session would take. */
+/** Allows for scheduling delays on a busy machine. It is well below the one-second interval of an idle session. */
 const slackMs = 700
 
 live("single-hop: the session negotiates intervals, detects link and peer loss in time, and recovers", async (t) => {
@@ -78,7 +78,7 @@ live("a 50 ms × 3 session does not flap while the main thread is blocked for te
   await net.bird("client", `${interval} ${neighbour}`)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   await net.settled(direct)
-  // A virtual machine may be stopped for longer than three intervals, which no thread can help: a second and third try.
+  // A virtual machine may be paused for more than three intervals, so allow up to three attempts.
   for (let tries = 1; ; tries++) {
     const before = await net.settled(direct)
     const unblocked = net.speaker.lines.filter(isUnblocked).length
@@ -220,7 +220,7 @@ live("the session recovers from a killed thread or actor without leaking a socke
   t.truthy(await until(async () => (await descriptors()) === before))
 })
 
-/** Sends to BFD's port as fast as it can, for two seconds: garbage, and packets for sessions that there are not. */
+/** Floods the BFD port for two seconds with garbage and with packets for unknown sessions. */
 const flood = `
 const socket = require("node:dgram").createSocket("udp4")
 const packets = [Buffer.alloc(24, 0xff), Buffer.from("20c003180000000100000002000186a0000186a000000000", "hex")]

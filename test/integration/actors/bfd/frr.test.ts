@@ -118,7 +118,7 @@ live("Echo works in both directions, and the session goes down when FRR's kernel
   const counted = /Echo packet input: (\d+)/.exec(frr.vtysh("show bfd peers counters"))?.[1]
   t.true(Number(counted) > 60, `FRR's own: ${counted}`)
   await net.wire.onClient("sysctl", "-qw", "net.ipv4.ip_forward=0")
-  // It comes up again at once, for control packets arrive, and falls again.
+  // The session flaps, because control packets still arrive.
   const down = await net.reached(direct, ({ counters }) => counters.pathLosses > after.counters.pathLosses)
   t.is(down.lastDown?.diagnostic, "echo function failed")
 })

@@ -36,7 +36,7 @@ const awkward = fc.array(fc.constantFrom(...pieces), { minLength: 1, maxLength: 
 const text = fc.oneof(fc.constantFrom("a", "x-1", "!a#|b"), awkward)
 const maybe = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined, freq: 2 })
 
-/** A peer with any text where its BGPPeer has one, and any of the other settings. `id` is its own. */
+/** A peer with arbitrary text in each text field of its BGPPeer, arbitrary other settings, and a unique `id`. */
 const anyPeer = fc
   .record({
     id: fc.nat({ max: 60_000 }),
@@ -78,7 +78,7 @@ const anyPeer = fc
     }
   })
 
-/** The same peer with harmless texts. */
+/** Returns the same peer with harmless texts. */
 function harmless({ session, frr, ...peer }: DesiredPeer): DesiredPeer {
   const { vrf, password, interface: device } = session
   const at = device === undefined ? {} : { interface: "x", address: "x" }

@@ -1,4 +1,4 @@
-// The script that brings FRR to each new frr.conf, with another program in the place of frr-reload.py.
+// Tests the script that reloads frr.conf, with a stub in place of frr-reload.py.
 import { spawn } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"

@@ -14,7 +14,7 @@ const test = requires(frrSidecar)
 test("routes reach the router through FRR, and stay if FRR rejects a file", async (t) => {
   t.timeout(180_000)
   const site = await frrAndRouter((end) => t.teardown(end))
-  // The router takes only packets that have crossed no other one.
+  // The router accepts only packets from a directly connected peer.
   const routerFile = `${site.shared}/bird.conf`
   writeFileSync(routerFile, readFileSync(routerFile, "utf8").replace("error wait", "ttl security on; error wait"))
   execFileSync("birdc", ["-s", site.routerControl, "configure"])

@@ -1,4 +1,4 @@
-// The packet thread of a speaker on one end of a wire, the kernel and real programs on the other.
+// Runs a speaker's layer 2 thread on one end of a veth pair, and the kernel and real programs on the other.
 import test from "ava"
 import type { Layer2Config } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
@@ -55,14 +55,14 @@ async function tree(speaker: Program): Promise<{ readonly tree: TreeNode; readon
   return seen as unknown as { tree: TreeNode; descriptors: number }
 }
 
-/** The MACs that answered, one per answer. */
+/** Returns the MAC of each reply. */
 async function arping(ip: string, ...options: readonly string[]): Promise<string[]> {
   const output = await wire.clientTries("arping", "-w", "2", "-I", "eth0", ...options, ip)
   return [...output.matchAll(/bytes from ([0-9a-f:]{17})/g)].map(([, mac = ""]) => mac)
 }
 const answered = async (ip = vip) => (await arping(ip, "-c", "1")).length > 0
 
-/** The MAC, or MACs, that it hears of; announcements count too. */
+/** Returns the MACs that ndisc6 reports, including those from unsolicited advertisements. */
 async function ndisc6(ip: string): Promise<string | undefined> {
   const output = await wire.clientTries("ndisc6", "-m", "-r", "1", "-w", "700", ip, "eth0")
   const macs = [...output.matchAll(/link-layer address: ([0-9A-F:]{17})/g)].map(([, mac = ""]) => mac.toLowerCase())
@@ -249,7 +249,7 @@ live("a changed interface MAC is announced and used in replies", async (t) => {
   await reported(speaker, ({ macs }) => macs?.join() === changed)
 })
 
-/** What holds the interface in that mode, as the kernel counts it. */
+/** Returns the kernel's reference count for that interface mode. */
 async function referenceCount(which: "promiscuity" | "allmulti"): Promise<number> {
   const [link] = JSON.parse(await wire.onHost("ip", "-d", "-j", "link", "show", "eth0")) as Record<string, number>[]
   return link?.[which] ?? 0
@@ -262,7 +262,7 @@ for (const [option, which] of [
     const before = await referenceCount(which)
     const speaker = await start(everywhere(vip), { [option]: "^eth" })
     t.is(await referenceCount(which), before + 2)
-    // An address that is announced here, asked for at another station: none of our business, though we see it.
+    // A request for an announced address that is unicast to another MAC is received but not answered.
     t.deepEqual(await arping(vip, "-c", "1", "-t", "02:00:00:00:00:ee"), [])
     t.true(await answered())
     await speaker.stop()

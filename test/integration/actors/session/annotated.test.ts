@@ -12,7 +12,7 @@ import { addLink, Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/
 import { startSpeaker, until } from "../../../support/session/system.ts"
 import { routesOfSession } from "../../../../actors/session/route-groups.ts"
 
-/** From annotations on the resources to the tables of real routers. */
+/** Tests that annotations on the resources reach the tables of real routers. */
 
 anyTest.after.always(cleanUp)
 

@@ -47,7 +47,7 @@ anyTest.before(() => {
     ip("netns", "add", namespace)
     ip("-n", namespace, "link", "set", "lo", "up")
     inside(namespace, "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
-    // Answers that leave by another way than the questions came: strict filters would drop the questions.
+    // Routing is asymmetric, so strict reverse path filtering would drop the requests.
     inside(namespace, "sysctl", "-qw", "net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.default.rp_filter=0")
   }
   join(node, "up1", one, "to-node")
@@ -149,7 +149,7 @@ const router = (link: Link, asn: number, prefixes: readonly string[], channel = 
     channel: `export all; ${channel}`,
     extraProtocols: statics(...prefixes),
   })
-/** Started, and no longer there for the next test, whatever comes of this one. */
+/** Starts the routers, and stops them after the test even if it fails. */
 async function setUp(t: ExecutionContext, ...routers: readonly { start(): Promise<void>; stop(): Promise<void> }[]) {
   t.teardown(() => Promise.all(routers.map((one) => one.stop())))
   await Promise.all(routers.map((one) => one.start()))
@@ -196,7 +196,7 @@ test("routes from BIRD are installed with a rule, carry the return traffic, and 
   await until("reported", () => speaker.report()?.kernel?.routes === 4 && speaker.report()?.kernel?.rules === 2)
   t.true(speaker.log.some(({ message }) => message === "imported routes"))
 
-  // A service that is withdrawn takes its rule along, and no route.
+  // Withdrawing a Service removes its rule, but no route.
   speaker.want({ ...peer("r1", links[0], 64513), routes: [] })
   await until("rules are gone", () => !seen().includes("17900"), 30_000, seen)
   t.regex(table(), /^default/m)
@@ -364,7 +364,7 @@ test("a route with an unreachable next hop is reported, and installed once the n
 test("a forwarding node imports IPv6 and IPv4 routes via the link-local address of an unnumbered peer (RFC 8950)", async (t) => {
   address(node, "up1", "fe80::1/64")
   address(one, "to-node", "fe80::2/64")
-  // So that one of two is ours, and it is the one that BIRD expects.
+  // Keep a single link-local address, which is the one that BIRD expects.
   ip("-n", node, "addr", "flush", "dev", "up1", "scope", "link", "-permanent")
   const bird = new Bird(
     { ...links[0], ours6: "fe80::1", theirs6: "fe80::2" },

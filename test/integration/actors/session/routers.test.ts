@@ -125,7 +125,7 @@ test("a paused BIRD causes Hold Timer Expired after the negotiated 3 s, and the 
   const speaker = startSpeaker()
   speaker.want(peer("bird", bird.link, [route("198.51.100.7/32")]))
   await until("route", () => bird.count() === 1)
-  // Longer than the hold time: our keepalives keep it up.
+  // Wait longer than the hold time, to show that keepalives keep the session up.
   const upMs = performance.now()
   await until("time", () => performance.now() - upMs > 4_000)
   t.is(speaker.session("bird")?.lastError, undefined)
@@ -189,7 +189,7 @@ test("a wrong ASN in BIRD's configuration is reported with its NOTIFICATION", as
   speaker.want(peer("bird", bird.link, []))
   await until("reason", () => speaker.session("bird")?.lastError?.includes("NOTIFICATION") === true)
   t.true(speaker.session("bird")?.lastError?.endsWith("peer sent NOTIFICATION OPEN Message Error/Bad Peer AS"))
-  // BIRD now refuses connections for a while; the cause must not be lost behind that.
+  // BIRD now refuses connections for a while. That must not overwrite the original error.
   await until("more tries", () => (speaker.session("bird")?.lastError ?? "").includes("; before that: "))
   t.true(speaker.session("bird")?.lastError?.endsWith("peer sent NOTIFICATION OPEN Message Error/Bad Peer AS"))
   t.true(speaker.lines.some(({ message }) => message === "peer sent notification, closing session"))

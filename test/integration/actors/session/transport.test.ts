@@ -28,7 +28,7 @@ function start(): Speaker {
   speakers.push(speaker)
   return speaker
 }
-// After a failure too: a speaker that goes on trying keeps the process alive.
+// Stop the speakers after a failure too, because their retries keep the process alive.
 anyTest.after.always(() => Promise.all(speakers.map(({ system }) => system.stop())))
 const lastError = (speaker: Speaker): string => speaker.session("router")?.lastError ?? ""
 
@@ -235,7 +235,7 @@ test("a configured connect time gives a constant retry interval without backoff"
   const beganMs = performance.now()
   speaker.want(peer("router", link.theirs, { connectSeconds: 1 }))
   const tries = (): number => speaker.lines.filter(({ message }) => message === "failed to connect to peer").length
-  // With waits of 0.05, 0.1 … 0.5 s as the tests have them these would be three times as many; with MetalLB's, fewer.
+  // The tests' backoff of 0.05, 0.1 … 0.5 s would give three times as many attempts, and MetalLB's would give fewer.
   await until("six tries", () => tries() >= 6)
   const tookMs = performance.now() - beganMs
   t.true(tookMs > 3_000, `${tookMs} ms`)
@@ -247,7 +247,7 @@ test("an unnumbered router is discovered by its Router Advertisement and receive
   const device = deviceOf(link.ours)
   ip("addr", "add", "fe80::1/64", "dev", device, "nodad")
   ip("-n", link.namespace, "addr", "add", "fe80::2/64", "dev", "up0", "nodad")
-  // So that one of two is ours, and it is the one that BIRD expects.
+  // Keep a single link-local address, which is the one that BIRD expects.
   execFileSync("ip", ["addr", "flush", "dev", device, "scope", "link", "-permanent"], { stdio: "ignore" })
   const speaker = start()
   const unnumbered = peer("router", device, { interface: device, families: ["ipv4", "ipv6"], routerId: "10.9.8.7" })

@@ -1,5 +1,5 @@
-// BFD and BGP together, for peers of each kind: without an address, internal and off the link, in a VRF; and when the
-// profile changes, or the speaker is killed while the router would keep its routes.
+// Tests BFD with BGP for unnumbered, internal off-link and VRF peers, for a profile change, and for a killed speaker whose
+// router would otherwise keep its routes.
 import test from "ava"
 import type { BGPPeerSpec } from "../../../../config/facts.ts"
 import { address, type Bird, type Frr, Network } from "../../../support/bfd/network.ts"
@@ -16,7 +16,7 @@ test.after.always(async () => {
   for (const each of networks) await each.down()
 })
 
-/** Half a second: what is judged here is what happens, not how soon; a busy machine is no lost path. */
+/** A detection time of half a second tolerates a busy machine. These tests check behaviour, not speed. */
 const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 10 }
 const linkLocal = { host: "fe80::ff:fe00:a", client: "fe80::ff:fe00:b" }
 const prefix = "203.0.113.10/32"
@@ -45,7 +45,10 @@ async function sees(net: Network, what: string, so: (seen: SessionStates) => boo
 }
 
 const isUp = ({ bgp, bfd }: SessionStates): boolean => bgp === "established" && bfd === "up"
-/** Once both are up, and the intervals are those of the profile: until then BFD keeps to one second (RFC 5880 §6.8.3). */
+/**
+ * Returns BFD's peer and interval once both sessions are up with the profile's intervals. Before that, BFD uses one second
+ * (RFC 5880 §6.8.3).
+ */
 const watchedBy = async (net: Network): Promise<string | undefined> =>
   (await sees(net, "both up", (seen) => isUp(seen) && seen.watches?.includes("1000 ms") === false)).watches
 const lostByBfd = ({ bgp, lastError = "" }: SessionStates): boolean =>
@@ -142,7 +145,7 @@ live("internal BIRD off the link: multihop BFD takes BGP down when the path is c
 }
 `,
   )
-  // BIRD sends over several hops with the system's TTL.
+  // BIRD sends multihop packets with the system's default TTL.
   configurePeer(net, { peerASN: 64500, peerAddress: address.far }, { minimumTtl: 60 })
   t.is(await watchedBy(net), `${address.far} multihop 50 ms`)
   t.regex(bird.query("show", "bfd", "sessions"), /192\.0\.2\.2\s+---\s+Up/)
@@ -151,7 +154,7 @@ live("internal BIRD off the link: multihop BFD takes BGP down when the path is c
 })
 
 live("BFD opens separate sockets for a peer that is bound to a device, as for a VRF", async (t) => {
-  // Any device will do to be bound to; that packets of a real VRF come to such a socket, only a VRF can show.
+  // Any device can test the binding. Only a real VRF can show that its packets reach such a socket.
   const net = network("bvrf")
   await net.bird("client", interval, external(""))
   configurePeer(net, { peerAddress: address.client, vrf: "eth0" })

@@ -14,7 +14,7 @@ test.after.always(async () => {
 
 const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 3 }
 const detectionMs = 150
-/** Scheduling on a machine that does other things too. The hold time is 90 s. */
+/** Allows for scheduling delays on a busy machine. The hold time is 90 s. */
 const slackMs = 3_000
 const prefix = "203.0.113.10/32"
 
@@ -53,10 +53,10 @@ async function watched(name: string): Promise<{ readonly net: Network; readonly 
 
 const isUp = ({ bgp, bfd, settled }: SessionStates): boolean => bgp === "established" && bfd === "up" && settled
 
-/** How long after `fromMs` the BGP session was taken down. */
+/** Returns the time from `fromMs` until the BGP session went down. */
 async function downAfterMs(net: Network, fromMs: number): Promise<number> {
   await sees(net, "BGP down", ({ bgp, losses }) => bgp !== "established" && losses === 1)
-  // The first change after `fromMs`: tries to connect follow at once.
+  // Take the first change after `fromMs`, because connection attempts follow at once.
   const first = (net.speaker.lines as SessionStates[]).find(
     ({ bgp, sinceMs = 0 }) => bgp !== "established" && sinceMs >= fromMs,
   )

@@ -5,24 +5,24 @@ import { metallbKey, metallbKeys } from "../../../../protocols/memberlist/encryp
 import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
 import { hex } from "../../../support/memberlist/vectors.ts"
 import {
-  buildReal,
+  buildMemberlist,
   endAll,
-  type OurPeer,
+  type TroupePeer,
   type Peer,
-  startOurs,
-  startReal,
+  startTroupe,
+  startMemberlist,
   until,
 } from "../../../support/gossip/processes.ts"
 import { goProgram, ipv6Loopback, linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 
-/** Rings of our nodes and real ones, on loopback. Needs Go to build the real one. */
+/** Tests mixed rings of Troupe and real memberlist nodes on loopback. Needs Go to build the memberlist program. */
 const live = requires(linux, goProgram).serial
 
 let real = { binary: "", remove: () => {} }
 test.before((t) => {
   t.timeout(300_000, "a first build compiles the library")
-  real = buildReal()
+  real = buildMemberlist()
 })
 test.afterEach.always(() => endAll())
 test.after.always(() => {
@@ -31,22 +31,22 @@ test.after.always(() => {
 })
 
 const secret = "MDEyMzQ1Njc4OWFiY2RlZg"
-/** Syncs come often, so that a test sees many. */
+/** A short push/pull interval lets a test see many exchanges. */
 const profile = { pushPullIntervalMs: 3000 }
 
-/** What our speakers say of themselves; real nodes carry it on without a word. */
+/** The node meta of Troupe's speakers. memberlist nodes forward it unchanged. */
 const nodeMeta = { version: nodeMetaVersion, macs: ["02:00:00:00:00:0a", "02:00:00:00:00:0b"] }
 
 let hosts = 1
 const nextAddress = () => `127.0.0.${++hosts}`
 
-async function ours(name: string, encrypted: boolean, thread = false): Promise<OurPeer> {
+async function ours(name: string, encrypted: boolean, thread = false): Promise<TroupePeer> {
   const security = encrypted ? { secretKey: secret } : {}
-  return startOurs({ name, bindAddress: nextAddress(), bindPort: 0, profile, mark: nodeMeta, ...security }, thread)
+  return startTroupe({ name, bindAddress: nextAddress(), bindPort: 0, profile, mark: nodeMeta, ...security }, thread)
 }
 async function theirs(name: string, encrypted: boolean): Promise<Peer> {
   const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(metallbKey(Buffer.from(secret)))] : [])]
-  return startReal(real.binary, name, nextAddress(), flags)
+  return startMemberlist(real.binary, name, nextAddress(), flags)
 }
 
 async function agree(peers: readonly Peer[]): Promise<void> {
@@ -55,10 +55,7 @@ async function agree(peers: readonly Peer[]): Promise<void> {
   await until(() => peers.every((peer) => peer.members().sort().join() === names.join()), views)
 }
 
-/**
- * What a real node complains about, but for the one that was killed, and for what a machine too busy to run a process
- * for half a second brings about.
- */
+/** Returns the warnings of memberlist nodes, except those about the killed node and those caused by scheduling delays. */
 function warningsOf(peers: readonly Peer[], about?: Peer): string[] {
   const expected = about && new RegExp(`${about.name}\\b|${about.address.replaceAll(".", "\\.")}:${about.port}\\b`)
   return peers.flatMap(({ name, log }) =>
@@ -68,10 +65,10 @@ function warningsOf(peers: readonly Peer[], about?: Peer): string[] {
   )
 }
 
-/** Of a machine with too much to do; and of memberlist that closes its own socket while it gossips its good-bye. */
+/** Warnings from an overloaded machine, and from memberlist closing its socket while it gossips its leave. */
 const expectedWarnings = /Refuting a|UDP probes failed|use of closed network connection/
 
-async function mixed(encrypted: boolean): Promise<{ us: OurPeer[]; them: Peer[]; all: Peer[] }> {
+async function mixed(encrypted: boolean): Promise<{ us: TroupePeer[]; them: Peer[]; all: Peer[] }> {
   const us = [await ours("ours-a", encrypted), await ours("ours-b", encrypted, true)]
   const them = [await theirs("real-a", encrypted), await theirs("real-b", encrypted), await theirs("real-c", encrypted)]
   const [oursA, oursB] = us
@@ -108,7 +105,7 @@ for (const encrypted of [true, false]) {
     async (t) => {
       t.timeout(120_000)
       const { us, them, all } = await mixed(encrypted)
-      // Through several syncs and each node's probes of each other.
+      // Wait for several push/pulls, and until each node has probed every other.
       const endMs = performance.now() + 10_000
       await until(
         () => performance.now() > endMs,
@@ -143,7 +140,7 @@ for (const encrypted of [true, false]) {
     within(t, `kill -9 of ours, ${how}`, rest, victim, killedAt)
     t.deepEqual(warningsOf(them, victim), [])
 
-    const again = await startOurs({
+    const again = await startTroupe({
       name: victim.name,
       bindAddress: victim.address,
       bindPort: victim.port,
@@ -213,7 +210,7 @@ live(
     )
     outsider.close()
     for (const peer of us) t.is(peer.states()[victim.name], "alive")
-    // Each real node forgets it 30 s later, and may meanwhile hear of it from one that has not.
+    // Each memberlist node reaps the member after 30 s, and may meanwhile learn of it again from one that has not.
     const names = all.map(({ name }) => name).sort()
     const views = () => all.map((peer) => `${peer.name}: ${peer.members().sort().join(" ")}`).join("; ")
     await until(() => all.every((peer) => peer.members().sort().join() === names.join()), views, 200_000)
@@ -246,10 +243,10 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
   t.timeout(120_000)
   const flags = ["-label", "blue", "-compress=false", "-push-pull", "3s", "-key", hex(metallbKey(Buffer.from(secret)))]
   const config = { bindPort: 0, profile, secretKey: secret, label: "blue" }
-  const us = await startOurs({ name: "ours-a", bindAddress: nextAddress(), ...config })
+  const us = await startTroupe({ name: "ours-a", bindAddress: nextAddress(), ...config })
   const them = [
-    await startReal(real.binary, "real-a", nextAddress(), flags),
-    await startReal(real.binary, "real-b", nextAddress(), flags),
+    await startMemberlist(real.binary, "real-a", nextAddress(), flags),
+    await startMemberlist(real.binary, "real-b", nextAddress(), flags),
   ] as const
   us.join(them[0])
   them[1].join(us)
@@ -267,7 +264,8 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
 live("a mixed ring works with the key that MetalLB derives from the Secret since v0.16", async (t) => {
   t.timeout(120_000)
   const [, key = new Uint8Array()] = metallbKeys(Buffer.from(secret))
-  const newer = (name: string) => startReal(real.binary, name, nextAddress(), ["-push-pull", "3s", "-key", hex(key)])
+  const newer = (name: string) =>
+    startMemberlist(real.binary, name, nextAddress(), ["-push-pull", "3s", "-key", hex(key)])
   const [oursA, oursB] = [await ours("ours-a", true), await ours("ours-b", true)]
   const [realA, realB] = [await newer("real-a"), await newer("real-b")]
   oursA.join(realA)
@@ -278,16 +276,16 @@ live("a mixed ring works with the key that MetalLB derives from the Secret since
     oursA.log.some((line) => line.includes("partial join")),
     "the second attempt follows at once",
   )
-  // Each has to be reached by each for some seconds, or it would be suspected, and then dead.
+  // All nodes must reach each other for several seconds. Otherwise they would be suspected and declared dead.
   const endMs = performance.now() + 8_000
   while (performance.now() < endMs) await agree([oursA, oursB, realA, realB])
 })
 
 requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
   t.timeout(120_000)
-  const us = await startOurs({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
+  const us = await startTroupe({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
   const flags = ["-push-pull", "3s", "-key", hex(metallbKey(Buffer.from(secret)))]
-  const them = await startReal(real.binary, "real-a", "::1", flags)
+  const them = await startMemberlist(real.binary, "real-a", "::1", flags)
   us.join(them)
   await agree([us, them])
   them.leave()
@@ -303,7 +301,7 @@ live(
   async (t) => {
     t.timeout(120_000)
     const host = await theirs("real-a", true)
-    const outsider = await startOurs({
+    const outsider = await startTroupe({
       name: "stranger",
       bindAddress: nextAddress(),
       bindPort: 0,
@@ -312,7 +310,7 @@ live(
     })
     const plain = await ours("plain", false)
     for (const peer of [outsider, plain]) peer.join(host)
-    const failed = (peer: OurPeer) => peer.log.some((line) => line.includes("partial join"))
+    const failed = (peer: TroupePeer) => peer.log.some((line) => line.includes("partial join"))
     await until(
       () => failed(outsider) && failed(plain),
       () => outsider.log.join("\n"),

@@ -1,4 +1,4 @@
-// What the command line makes of the witness: flags, metrics, words.
+// Tests the daemon's witness flags, metrics and messages.
 import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"

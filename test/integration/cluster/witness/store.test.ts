@@ -1,4 +1,4 @@
-// Redis as the witness: a real one, and what is none.
+// Tests the witness store against a real Redis, and against servers that are not Redis.
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { connect, createServer, type Server } from "node:net"
@@ -42,7 +42,7 @@ async function store(
   open.push(made)
   return made
 }
-/** Free a moment ago. */
+/** Returns a port that is currently free. */
 async function freePort(): Promise<number> {
   const listener = createServer().listen(0, "127.0.0.1")
   await once(listener, "listening")
@@ -118,7 +118,7 @@ for (const [kind, setUp] of Object.entries(kinds)) {
     const { make } = await setUp()
     const alpha = as(await make(), "alpha", 60_000)
     const first = await alpha.one(claim())
-    // The same claim, asked for with half a life that is shorter than the time since.
+    // Renew the same claim with a TTL of which more than half has already elapsed.
     const shortLived = as(await make(), "alpha", 2000)
     const late = await until(async () => {
       await new Promise((done) => setTimeout(done, 1100))

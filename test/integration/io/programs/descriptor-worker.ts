@@ -1,4 +1,4 @@
-// A worker that opens packet sockets, joins a group, and says so. It never closes anything: it is there to be terminated.
+// A worker that opens packet sockets, joins a group and reports that. It closes nothing, because the test terminates it.
 import { parentPort, workerData } from "node:worker_threads"
 import { packetPort } from "../../../../io/packet-port.ts"
 import { createRawLoop } from "../../../../io/raw-loop.ts"

@@ -1,4 +1,4 @@
-// A worker thread with a raw loop, for tests of the loop itself. It answers each message with what it saw.
+// A worker thread with a raw loop, for tests of the loop. It replies to each message with its observations.
 import { parentPort } from "node:worker_threads"
 import { createRawLoop } from "../../../../io/raw-loop.ts"
 
@@ -25,7 +25,7 @@ function order(answer: (seen: string[]) => void): void {
   loop.timers.after(5, () => seen.push("timer 5 again"))
 }
 
-/** Beside a timer that is far away, so that lateness changes nothing. */
+/** The timer is far in the future, so that delays cannot change the order. */
 function immediates(answer: (seen: string[]) => void): void {
   const seen: string[] = []
   const far = loop.timers.after(600_000, () => seen.push("timer"))

@@ -1,4 +1,4 @@
-// Joins as many groups as a node with that many IPv6 service addresses, leaves them again, and says how many it is in.
+// Joins the groups for the given number of IPv6 service addresses, leaves them, and prints the membership counts.
 import { readFileSync } from "node:fs"
 import { Descriptors, descriptorTable } from "../../../../io/descriptors.ts"
 import { family, socketType } from "../../../../io/linux.ts"

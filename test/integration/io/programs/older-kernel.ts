@@ -1,5 +1,5 @@
-// Opens packet sockets on a kernel that refuses PACKET_IGNORE_OUTGOING, as those before 4.20 do, sends a frame from one to
-// the other, and says what came. The frame passes the loopback interface twice: out and in.
+// Opens packet sockets while PACKET_IGNORE_OUTGOING is rejected, as on kernels before 4.20. It sends a frame from one to the
+// other and prints the received frames. The frame passes the loopback interface twice, outgoing and incoming.
 import koffi from "koffi"
 import { arpRequestFrame } from "../../../../protocols/arp/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"

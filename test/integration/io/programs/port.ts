@@ -1,4 +1,4 @@
-// A packet port on the main thread of this process, driven by JSON lines. Whatever happens is a JSON line.
+// Runs a packet port on the main thread. Commands and events are JSON lines.
 import { createInterface } from "node:readline"
 import { packetPort } from "../../../../io/packet-port.ts"
 import { createRawLoop } from "../../../../io/raw-loop.ts"

@@ -1,4 +1,4 @@
-// A process like a speaker's: it starts a worker at real-time priority, whose messages it prints.
+// Starts a worker at real-time priority, as a speaker does, and prints its messages.
 import { Worker } from "node:worker_threads"
 import { disableParallelGc } from "../../../../io/priority.ts"
 

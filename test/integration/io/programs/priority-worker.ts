@@ -1,6 +1,6 @@
-// A worker at real-time priority. It says what the kernel has for it and for the main thread, and then does what it was
-// told: `collect` makes garbage now and then and says how much of a processor it used while it had nothing to do, `spin`
-// gives the loop something to do again and again, `hang` never comes back to it.
+// A worker at real-time priority. It reports its own and the main thread's scheduling policy, then runs one mode. `collect`
+// creates garbage periodically and reports its idle CPU usage, `spin` keeps the loop busy, and `hang` never returns to the
+// loop.
 import { readdirSync, readFileSync } from "node:fs"
 import { parentPort, workerData } from "node:worker_threads"
 import { ThreadPriority, type PriorityChange } from "../../../../io/priority.ts"

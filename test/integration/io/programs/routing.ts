@@ -1,4 +1,4 @@
-// The routing port of this network namespace, driven by JSON lines. Each is answered by one.
+// Runs the routing port of this network namespace. Each JSON line on standard input gets one line in response.
 import { createInterface } from "node:readline"
 import { type RoutingChange, routingPort } from "../../../../io/routing.ts"
 

@@ -1,4 +1,4 @@
-// Starts and terminates workers that hold sockets, and counts the descriptors of this process. One JSON line in the end.
+// Starts and terminates workers that hold sockets, and prints the process's descriptor counts as one JSON line.
 import { once } from "node:events"
 import { readdirSync } from "node:fs"
 import { Worker } from "node:worker_threads"
@@ -17,7 +17,7 @@ async function live(end: (worker: Worker) => Promise<unknown>): Promise<boolean>
 }
 
 const terminate = (worker: Worker) => worker.terminate()
-// The first worker also opens what a process opens once and keeps.
+// The first worker also opens descriptors that the process keeps for its lifetime.
 let opened = await live(terminate)
 const leftByOne = closeLeakedDescriptors(descriptors)
 const before = sockets()

@@ -136,7 +136,7 @@ test("each renewal reason renews the right certificates", async (t) => {
   }
 })
 
-/** As an administrator may have made them by hand. */
+/** Creates certificates as an administrator might by hand. */
 async function selfMade(): Promise<Pems> {
   const [caKey, ca, key, request, server] = ["ca.k", "ca.c", "s.k", "s.r", "s.c"].map((name) =>
     path.join(directory, name),

@@ -18,7 +18,7 @@ const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 3
 interface Node {
   readonly system: System
   readonly reports: BfdReport[]
-  /** As after a restart of the whole actor. */
+  /** Sends the sessions again, as after a restart of the actor. */
   republish(...sessions: DesiredBfdSession[]): void
   want(...sessions: DesiredBfdSession[]): void
   session(): BfdSessionReport | undefined
@@ -64,7 +64,7 @@ const to = (peer: string, more: Partial<DesiredBfdSession["profile"]> = {}): Des
   profile: { ...profile, ...more },
 })
 
-/** BFD's packets have no numbers: it relies on a path that keeps their order, so each takes equally long here. */
+/** BFD packets have no sequence numbers and must arrive in order, so the delay is constant. */
 const steady = [0.5, 0.5] as const
 
 async function pair(seed: number, loss = 0): Promise<{ sim: Simulator; a: Node; b: Node }> {
@@ -197,7 +197,7 @@ test("the session always recovers from seeded kills on both sides", async (t) =>
 test("after an interface is recreated, the session recovers with a socket bound to the new one", async (t) => {
   const sim = simulate(13, { network: { delayMs: steady } })
   const plain = sim.environment("a", { addresses: ["10.0.0.1"] })
-  /** Counts how often there was an interface of that name. */
+  /** Counts how often the interface was created. */
   let generation = 1
   const open: Environment["datagrams"]["open"] = (at, on) => {
     const opened = plain.datagrams.open(at, on)

@@ -1,5 +1,5 @@
-// Ten thousand clusters by seed in which nodes die: `node bin/with-node.mjs test/simulation/actors/dead-nodes/nightly.ts [--seeds 1-10000]`.
-// Ends with 1 when a rule was broken, and says what had been done to that cluster.
+// Runs the dead-node scenario for 10,000 seeds: `node bin/with-node.mjs test/simulation/actors/dead-nodes/nightly.ts [--seeds
+// 1-10000]`. If an invariant is violated, it prints the injected faults and exits with 1.
 import { fork } from "node:child_process"
 import { once } from "node:events"
 import { availableParallelism } from "node:os"

@@ -11,7 +11,7 @@ export interface Outcome {
   readonly fencedAfterMs: readonly number[]
 }
 
-/** Small, fast and good enough to choose events; the simulator has its own source of chance from the same seed. */
+/** A small, fast generator for choosing faults. The simulator has its own generator with the same seed. */
 function chance(seed: number) {
   let state = (seed * 2_654_435_761) >>> 0 || 1
   const next = () => {
@@ -28,17 +28,17 @@ function chance(seed: number) {
   }
 }
 
-/** A machine that stands still for as long cannot be told from a dead one. */
+/** A longer machine pause cannot be distinguished from a dead node. */
 const maxShortPauseMs = 300
-/** The controller waits for so long for an answer of the node. A node may come back just then. */
+/** The controller waits this long for the node's reply. A node may recover just then. */
 const answerWithinMs = 100
 /** Maximum time until a recovered node is unfenced. */
 const takenBackWithinMs = 5_000
 
-/** A cluster of 3 to 7 nodes to which something happens again and again. */
+/** Injects a series of faults into a cluster of 3 to 7 nodes. */
 export async function runScenario(seed: number): Promise<Outcome> {
   const random = chance(seed)
-  const environment = await fleet(seed, random.between(3, 7), {
+  const cluster = await fleet(seed, random.between(3, 7), {
     loss: random.share() < 0.3 ? 0.05 : 0,
     onOneSegment: random.share() < 0.7,
     missedUntilSilent: random.of([2, 5]),
@@ -50,66 +50,65 @@ export async function runScenario(seed: number): Promise<Outcome> {
   const aliveSinceMs = new Map<string, number>()
 
   const isLost = (name: string) => {
-    const machine = environment.machines.get(name)
-    return machine !== undefined && (!environment.answers(machine) || machine.side !== 0)
+    const machine = cluster.machines.get(name)
+    return machine !== undefined && (!cluster.answers(machine) || machine.side !== 0)
   }
   const violated = (what: string) => {
-    broken.push(`${(environment.nowMs() / 1000).toFixed(2)} s: ${what}`)
+    broken.push(`${(cluster.nowMs() / 1000).toFixed(2)} s: ${what}`)
   }
 
-  /** After every 50 ms. */
+  /** Checks the invariants. Runs every 50 ms. */
   function check(): void {
-    for (const { node, machine, atMs } of environment.fences.slice(seen)) {
+    for (const { node, machine, atMs } of cluster.fences.slice(seen)) {
       const reachableForMs = atMs - Math.max(machine.stateSinceMs, machine.sideSinceMs)
-      if (environment.answers(machine) && machine.side === 0 && reachableForMs > answerWithinMs)
+      if (cluster.answers(machine) && machine.side === 0 && reachableForMs > answerWithinMs)
         violated(`${node} is fenced, and lives`)
-      const lostNow = environment.names.filter((name) => {
-        const other = environment.machines.get(name)
+      const lostNow = cluster.names.filter((name) => {
+        const other = cluster.machines.get(name)
         return name !== node && isLost(name) && other !== undefined && atMs - other.sideSinceMs > 1_000
       })
       const unknown = lostNow.filter(
         (name) =>
-          environment.cluster.nodes.get(name)?.taints === undefined &&
-          environment.cluster.podReadiness.get(name) !== "not-ready",
+          cluster.cluster.nodes.get(name)?.taints === undefined &&
+          cluster.cluster.podReadiness.get(name) !== "not-ready",
       )
       if (unknown.length > 0) violated(`${node} is fenced while ${unknown.join(", ")} cannot be reached either`)
     }
-    seen = environment.fences.length
-    const fenced = environment.names.filter(
+    seen = cluster.fences.length
+    const fenced = cluster.names.filter(
       (name) =>
-        environment.cluster.podReadiness.get(name) === "not-ready" &&
-        environment.cluster.nodes.get(name)?.taints === undefined,
+        cluster.cluster.podReadiness.get(name) === "not-ready" && cluster.cluster.nodes.get(name)?.taints === undefined,
     )
     if (fenced.length > 1) violated(`${fenced.join(" and ")} are fenced at the same time`)
-    for (const name of environment.names) {
-      if (isLost(name) || environment.isAway()) aliveSinceMs.delete(name)
-      else if (!aliveSinceMs.has(name)) aliveSinceMs.set(name, environment.nowMs())
-      const forMs = environment.nowMs() - (aliveSinceMs.get(name) ?? environment.nowMs())
+    for (const name of cluster.names) {
+      if (isLost(name) || cluster.isAway()) aliveSinceMs.delete(name)
+      else if (!aliveSinceMs.has(name)) aliveSinceMs.set(name, cluster.nowMs())
+      const forMs = cluster.nowMs() - (aliveSinceMs.get(name) ?? cluster.nowMs())
       if (fenced.includes(name) && forMs > takenBackWithinMs)
         violated(`${name} lives for ${forMs} ms, and is still fenced`)
     }
   }
 
   async function during(what: string, ms: number, inject: () => void, end: () => void): Promise<void> {
-    faultLog.push(`${(environment.nowMs() / 1000).toFixed(2)} s: ${what} for ${ms} ms`)
+    faultLog.push(`${(cluster.nowMs() / 1000).toFixed(2)} s: ${what} for ${ms} ms`)
     inject()
-    await environment.pass(ms, check)
+    await cluster.pass(ms, check)
     end()
-    await environment.pass(random.between(0, 90) * 1000, check)
+    await cluster.pass(random.between(0, 90) * 1000, check)
   }
 
-  const node = () => random.of(environment.names)
+  const node = () => random.of(cluster.names)
   const events: readonly (() => Promise<void>)[] = [
     async () => {
       const name = node()
-      const [before, fromMs] = [environment.fences.length, environment.nowMs()]
+      const [before, fromMs] = [cluster.fences.length, cluster.nowMs()]
       await during(
         `${name} loses its power`,
         random.between(2, 80) * 1000,
-        () => environment.powerOff(name),
-        () => environment.recover(name),
+        () => cluster.powerOff(name),
+        () => cluster.recover(name),
       )
-      const fence = environment.fences.slice(before).find((fence) => fence.node === name)
+      const fence = cluster.fences.slice(before).find((fence) => fence.node === name)
       if (fence !== undefined) fencedAfterMs.push(fence.atMs - fromMs)
     },
     async () => {
@@ -118,15 +117,15 @@ export async function runScenario(seed: number): Promise<Outcome> {
       await during(
         `the machine of ${name} stands still`,
         ms,
-        () => environment.pause(name, "machine"),
-        () => environment.recover(name),
+        () => cluster.pause(name, "machine"),
+        () => cluster.recover(name),
       )
     },
     async () => {
       const name = node()
       const ms = random.between(100, 5_000)
-      const inject = () => environment.pause(name, "process")
-      await during(`all processes of ${name} are stopped`, ms, inject, () => environment.recover(name))
+      const inject = () => cluster.pause(name, "process")
+      await during(`all processes of ${name} are stopped`, ms, inject, () => cluster.recover(name))
     },
     async () => {
       const name = node()
@@ -134,18 +133,18 @@ export async function runScenario(seed: number): Promise<Outcome> {
       await during(
         `the speaker of ${name} is gone`,
         ms,
-        () => environment.crashSpeaker(name),
-        () => environment.recover(name),
+        () => cluster.crashSpeaker(name),
+        () => cluster.recover(name),
       )
     },
     async () => {
-      const sides = new Map(environment.names.map((name) => [name, random.between(0, 2)]))
+      const sides = new Map(cluster.names.map((name) => [name, random.between(0, 2)]))
       const what = `the network is cut: ${[...sides].map(([name, side]) => `${name} ${side}`).join(", ")}`
       await during(
         what,
         random.between(1, 60) * 1000,
-        () => environment.cut(sides),
-        () => environment.cut(new Map()),
+        () => cluster.cut(sides),
+        () => cluster.cut(new Map()),
       )
     },
     async () => {
@@ -153,25 +152,25 @@ export async function runScenario(seed: number): Promise<Outcome> {
       await during(
         "the API server is away",
         ms,
-        () => environment.apiServer("away"),
-        () => environment.apiServer("back"),
+        () => cluster.apiServer("away"),
+        () => cluster.apiServer("back"),
       )
     },
     async () => {
       // A node dies during an outage of the API server.
       const name = node()
       const inject = () => {
-        environment.apiServer("away")
-        environment.powerOff(name)
+        cluster.apiServer("away")
+        cluster.powerOff(name)
       }
       const end = () => {
-        environment.apiServer("back")
-        environment.recover(name)
+        cluster.apiServer("back")
+        cluster.recover(name)
       }
       await during(`the API server is away, and ${name} loses its power`, random.between(1, 60) * 1000, inject, end)
     },
   ]
-  await environment.pass(15_000, check)
+  await cluster.pass(15_000, check)
   for (let i = random.between(2, 6); i > 0 && broken.length === 0; i--) await random.of(events)()
   return omitUndefined({ faultLog, fencedAfterMs, violation: broken[0] })
 }

@@ -1,5 +1,5 @@
-// Clusters by seed to which something happens again and again. No living node is fenced, never two at a time, none in a cut
-// network; a node that answers again is taken back. `nightly.ts` plays ten thousand of them.
+// Injects seeded faults into clusters. No live node is fenced, at most one node is fenced at a time and none during a
+// partition, and a recovered node is unfenced. `nightly.ts` runs 10,000 seeds.
 import test from "ava"
 import { runScenario } from "./scenario.ts"
 

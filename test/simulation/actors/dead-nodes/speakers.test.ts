@@ -1,8 +1,8 @@
-// How fast whole speakers report a node, with real gossip and the real watch on the wire. The controller needs two reports.
+// Tests how fast whole speakers report a node, with real gossip and real heartbeats. The controller needs two reports.
 import test from "ava"
 import { type Cluster, cluster, hostNames } from "../../../support/liveness/cluster.ts"
 
-/** Cuts the node off, and gives the time until two other speakers have reported it. */
+/** Disconnects the node, and returns the time until two other speakers have reported it. */
 async function reportedAfterMs({ sim, api, hosts }: Cluster, node: string): Promise<number> {
   const [fromMs, before] = [sim.nowMs(), api.silentNodeReports.length]
   for (const other of hosts) if (other !== node) sim.network.partition(node, other)

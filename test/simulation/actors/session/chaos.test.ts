@@ -10,7 +10,7 @@ type Router = (typeof routers)[number]
 const addressOf = (router: Router): string => `10.1.0.${routers.indexOf(router) + 1}`
 const steps = 60
 
-/** Small and good enough; the seed is in the name of the test. */
+/** A small generator. The seed is in the test's title. */
 function seededRandom(seed: number): (sides: number) => number {
   let state = seed * 2_654_435_761
   return (sides) => {
@@ -97,7 +97,7 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
           report.prefixesSent === wanted.get(router)?.length
         )
       })
-    // The longest wait between two tries, a connection that is given up, and a hold time.
+    // The bound is the maximum backoff, plus a connect timeout and a hold time.
     await sim.runUntil(converged, { withinMs: 120_000 + 60_000 + 9_000 })
     await sim.runFor(60_000)
     t.true(converged(), "and it stays so")

@@ -10,9 +10,8 @@ import { plain, put, type Speaker, speaker } from "../../../support/speaker/harn
 import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
 
 /**
- * Services come, go and change, members come and go, and actors die at any moment, in the middle of it all. The first
- * Service never changes and this node always leads it: it must be in every table and every set of routes. In the end
- * the threads know exactly what the pure decisions say.
+ * Services and members change at random, and actors crash at any moment. The first Service never changes and this node always
+ * leads it, so it must be in every table and every route set. At the end, the threads' state must equal the pure decisions.
  */
 
 const nodes = ["alpha", "bravo", "charlie"]
@@ -67,7 +66,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ kind: fc.constant("quiet") }) },
 )
 
-/** What the cluster should hold after the actions, by the actions alone. */
+/** The expected cluster state, computed from the actions alone. */
 class Model {
   readonly services = new Map<string, ServiceFacts>()
   readonly endpoints = new Map<string, EndpointFacts>()

@@ -6,7 +6,7 @@ import type { ActorRef } from "../../../../supervision/reference.ts"
 import { simulate, type Simulator } from "../../../../supervision/simulator/environment.ts"
 import { startSystem, type System } from "../../../../supervision/system.ts"
 
-/** Whole rings of the real actor on simulated machines: sockets, timers and crashes included. */
+/** Runs rings of the real gossip actor on simulated machines, with sockets, timers and crashes. */
 const quiet: Log = { debug() {}, info() {}, warn() {}, error() {} }
 
 interface Machine {
@@ -14,13 +14,13 @@ interface Machine {
   readonly address: string
   system: System
   members: readonly Member[]
-  /** Every state that it ever told of another, in order. */
+  /** All member states that the node reported, in order. */
   readonly notifications: string[]
 }
 
 type OwnerMessage = Members | { readonly kind: "started"; readonly gossip: ActorRef<GossipMessage> }
 
-/** As the speaker's tree does it: the child is told again what should be, each time it begins anew. */
+/** Like the speaker's tree, it resends the desired state whenever the child restarts. */
 function owner(machine: Machine, peers: readonly string[]): Actor<null, null, OwnerMessage> {
   return {
     kind: "owner",

@@ -1,4 +1,5 @@
-// Election policies among whole speakers by seed: who answers, who keeps, and that all agree.
+// Tests election policies with whole speakers, for several seeds: which node answers, whether it keeps the address, and that
+// all agree.
 import test from "ava"
 import { node } from "../../../support/announcer/facts.ts"
 import { ip } from "../../../support/arp/frames.ts"
@@ -17,7 +18,7 @@ async function bySeed(options: Options, body: (it: Cluster, seed: number) => Pro
   }
 }
 
-/** For so long, every address is answered by exactly one at a time, and always the same. */
+/** Asserts that only `host` answers for the address during `forMs`. */
 async function stays(it: Cluster, host: string, forMs: number, address = web): Promise<void> {
   const untilMs = it.sim.nowMs() + forMs
   while (it.sim.nowMs() < untilMs) {
@@ -63,7 +64,7 @@ for (const [what, awayMs] of [
           `seed ${seed}: ${host}`,
         )
       }
-      // And on it goes when that one dies.
+      // The address moves on when that node dies.
       it.sim.network.killProcess("bravo")
       await it.answeredBy("charlie", 1000)
       await it.sim.runFor(claimedMs)
@@ -110,7 +111,7 @@ test("sticky: both sides of a full partition answer, and one keeps the address a
     await it.sim.runFor(15_000)
     t.deepEqual((await it.client.resolve(web, it.sim)).toSorted(), ["bravo", "charlie"], `seed ${seed}`)
     it.sim.network.heal()
-    // On the wire, before gossip is whole: bravo knows of charlie's claim, charlie of none but its own.
+    // Heartbeats settle it before gossip heals: bravo knows charlie's claim, and charlie knows only its own.
     await it.answeredBy("charlie", 5000)
     await it.sim.runFor(2000)
     await stays(it, "charlie", 75_000)

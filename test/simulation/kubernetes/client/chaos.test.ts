@@ -55,7 +55,7 @@ test("the cache converges despite failures, and each object's events arrive in o
         if (what === "reset") api.endWatches(all, "reset")
         if (what === "end") api.endWatches(all, "end")
         if (what === "garbage") api.writeRaw(all, "{\n")
-        // Half a line, then nothing more.
+        // Send half a line and stop.
         if (what === "cut") {
           api.writeRaw(all, '{"type":"ADDED","object":{"metadata":{"name":"ghost"')
           api.endWatches(all, "end")

@@ -3,7 +3,7 @@ import { chmodSync, cpSync } from "node:fs"
 import path from "node:path"
 import { buildIfMain, cheapFlags, go, goEnvironment, goPrograms } from "../../../../dev-cluster/programs/go-build.ts"
 
-/** frr-k8s in the version that MetalLB installs: its programs, its reloader, and in `definitions` those of its kinds. */
+/** Builds the frr-k8s version that MetalLB installs: its programs, its reloader, and its CRDs in `definitions`. */
 export const frrK8sPrograms = goPrograms({
   directory: import.meta.dirname,
   name: "frr-k8s",
@@ -17,7 +17,7 @@ export const frrK8sPrograms = goPrograms({
       cpSync(path.join(stdout.trim(), from), path.join(directory, to), { recursive: true })
     copy("config/crd/bases", "definitions")
     copy("cmd/reloader/frr-reloader.sh", "frr-reloader.sh")
-    // Go keeps no file of a module executable.
+    // Go modules do not preserve the executable bit.
     chmodSync(path.join(directory, "frr-reloader.sh"), 0o755)
   },
 })

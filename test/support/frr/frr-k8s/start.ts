@@ -15,7 +15,7 @@ export interface FrrK8s {
   readonly stop: () => Promise<void>
 }
 
-/** frr-k8s on one node, whose FRR is that of the site. `kubeconfig`: of an administrator of an empty cluster. */
+/** Starts frr-k8s on one node with the site's FRR. `kubeconfig` must be an administrator's, for an empty cluster. */
 export async function startFrrK8s(
   site: Site,
   kubeconfig: string,

@@ -12,7 +12,7 @@ import { accelerated, kubeconfig, memoryLog, temporaryDirectory, until } from ".
 
 export const ours = "metallb-system"
 
-/** Our namespace, the definitions and two Pods of ours in the lab's API server, and clients of it. */
+/** Starts the embedded API server with the install namespace, the CRDs and two Troupe Pods, and creates clients for it. */
 export async function embeddedCluster(t: ExecutionContext) {
   const server = await startEmbeddedApi({ listen: [{}], definitions, conversions })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: ours } })

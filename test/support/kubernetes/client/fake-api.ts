@@ -16,11 +16,11 @@ export interface FakeApi {
   readonly requests: readonly Request[]
   /** Connections accepted so far. */
   readonly connections: number
-  /** Watches open now, all or those of one collection. */
+  /** Returns the number of open watches, optionally for one collection. */
   watches(collection?: string): number
   put(collection: string, object: FakeObject): void
   remove(collection: string, name: string): void
-  /** Changes the store without telling the watches, as if they had been away. */
+  /** Changes the store without notifying the watches, as if they were disconnected. */
   putUnseen(collection: string, object: FakeObject): void
   /** Returns the stored objects. */
   objects(collection: string): readonly FakeObject[]
@@ -28,11 +28,11 @@ export interface FakeApi {
   compact(): void
   /** Empties the store and resets the resourceVersion, as a restore of etcd from an old snapshot does. */
   restore(): void
-  /** Answers the next request that matches instead of the store. */
+  /** Overrides the response to the next matching request. */
   intercept(matches: (request: Request) => boolean, answer: Answer): void
-  /** Writes to the open watches of a collection as it is. */
+  /** Writes raw text to the open watches of a collection. */
   writeRaw(collection: string, text: string): void
-  /** Ends the open watches: in order, or by a reset. */
+  /** Ends the open watches gracefully or with a reset. */
   endWatches(collection: string, how: "end" | "reset"): void
   close(): Promise<void>
 }
@@ -132,7 +132,7 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
     tls === undefined
       ? createServer(handle)
       : createSecureServer({ allowHTTP1: true, ...tls }, (incoming, response) =>
-          // Node gives both versions of HTTP the same methods, and not the same type.
+          // Node's HTTP/1 and HTTP/2 objects have the same methods but different types.
           handle(incoming as unknown as IncomingMessage, response as unknown as ServerResponse),
         )
   server.on(tls === undefined ? "connection" : "secureConnection", (socket: Socket) => {
@@ -209,7 +209,7 @@ export async function fakeApi(tls?: Certificate & { readonly ALPNProtocols?: str
   }
 }
 
-/** A temporary directory that goes when the process ends. */
+/** Creates a temporary directory that is removed when the process exits. */
 export function temporaryDirectory(): string {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-kubernetes-"))
   directories.push(directory)
@@ -252,7 +252,7 @@ export async function connectTo(
 
 const requestTimeoutsMs = [30_000, 60_000]
 
-/** Timers run that many times as fast, but a request has its full time: a busy machine is no failure. */
+/** Speeds up timers by `factor`. Request timeouts keep their full length, so that a busy machine causes no failure. */
 export const accelerated = (factor: number): Time => ({
   ...realTime,
   monotonicMs: () => realTime.monotonicMs() * factor,
@@ -268,10 +268,7 @@ export function memoryLog(): Log & { readonly lines: string[] } {
   return { lines, debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") }
 }
 
-/**
- * Waits for the condition.
- * @throws after 30 s, with the description `hoped`.
- */
+/** Waits for the condition. @throws after 30 s, with `description`. */
 export async function until(holds: () => boolean, description: string): Promise<void> {
   for (const deadline = performance.now() + 30_000; !holds(); ) {
     if (performance.now() > deadline) throw new Error(`still not: ${description}`)

@@ -11,7 +11,7 @@ import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
 
-/** The part of the speaker that talks to an FRR beside it. The test plays FRR and the reloader. */
+/** Sets up the speaker's FRR host. The test simulates FRR and the reloader. */
 function setUp(t: ExecutionContext) {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   t.teardown(() => rmSync(directory, { recursive: true }))

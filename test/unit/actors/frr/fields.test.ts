@@ -117,7 +117,7 @@ test("docs/bgp.md lists the fields that each backend supports", async (t) => {
     rows.push(`| ${[kind, `\`${field}\``, ...cells].join(" | ")} |`)
   }
   for (const [field, change] of Object.entries(peerFields)) {
-    // This one counts beside another.
+    // This field has an effect only together with another.
     const frrSpeaker = field === "ebgpMultiHop" ? { peer: peerFields.bfdProfile } : {}
     await row("BGPPeer", field, { peer: change }, frrSpeaker)
   }

@@ -5,7 +5,7 @@ import type { Actor } from "../../../../supervision/actor.ts"
 import { speaker } from "../../../support/speaker/harness.ts"
 import { memoryHost } from "./memory-host.ts"
 
-/** A speaker on virtual time that leaves BGP to an FRR in memory. */
+/** Starts a speaker on virtual time with an in-memory FRR backend. */
 export async function speakerWithFrr(frr: NonNullable<SpeakerConfig["frr"]>) {
   const frrHost = memoryHost()
   const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>

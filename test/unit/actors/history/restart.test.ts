@@ -29,7 +29,7 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
   const files = new EntryFiles(file, maxEntries * 400, silent)
   t.teardown(async () => {
     await system.stop()
-    // Otherwise the directory gets a file while it is being removed.
+    // Otherwise a file may be written while the directory is being removed.
     await files.flush()
   })
   system.spawn({

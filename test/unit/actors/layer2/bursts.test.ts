@@ -8,7 +8,7 @@ import { ip } from "../../../support/arp/frames.ts"
 const [a, b] = [ip("192.0.2.1"), ip("192.0.2.2")]
 const set = (...ips: readonly Ip[]): ReadonlySet<Ip> => new Set(ips)
 
-/** When each address was announced, in virtual time. */
+/** Returns the virtual times at which each address was announced. */
 function run(bursts: Bursts, fromMs: number, untilMs: number, repeatMs?: number): [string[], Bursts] {
   const sent: string[] = []
   let [now, rest] = [fromMs, bursts]

@@ -1,4 +1,4 @@
-// The whole layer 2 tree in virtual time: `a` answers, `b` on the same segment asks and listens.
+// Runs the whole layer 2 tree on virtual time. `a` replies, and `b` sends requests and listens on the same segment.
 import test from "ava"
 import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Command, Layer2Report, Layer2Table } from "../../../../actors/layer2/messages.ts"
@@ -27,11 +27,11 @@ interface Seen {
 interface Fixture {
   readonly sim: Simulator
   readonly log: ReturnType<typeof recordingLog>
-  /** ARP that reached `b`. */
+  /** The ARP packets that `b` received. */
   readonly seen: Seen[]
   readonly reports: { readonly atMs: number; readonly report: Layer2Report }[]
   table(entries: readonly Layer2Entry[]): void
-  /** `b` asks, and whether an answer came within a second. */
+  /** Sends a request from `b`, and returns true if a reply arrives within a second. */
   answered(address?: string): Promise<boolean>
   sendRequest(address?: string): void
   kill(path: string): Promise<boolean>

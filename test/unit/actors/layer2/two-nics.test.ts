@@ -1,4 +1,4 @@
-// One node has two cards on one segment, for example cable and Wi-Fi. Each card hears the ARP of the other one.
+// One node has two NICs on one segment, for example cable and Wi-Fi. Each receives the other's ARP packets.
 import test from "ava"
 import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Address, Layer2Command } from "../../../../actors/layer2/messages.ts"

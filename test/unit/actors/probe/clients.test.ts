@@ -10,7 +10,7 @@ import { ip, node } from "../../../support/announcer/facts.ts"
 const web = ip("192.0.2.200")
 const macOf = (last: number): string => `02:00:00:00:00:${last.toString(16).padStart(2, "0")}`
 
-/** Adds the requests of two seconds to those that were known. */
+/** Adds two seconds of requests to the known ones. */
 function after(known: FrameCounts, requests: readonly (readonly [from: string, atMs: number])[]): FrameCounts {
   const ledger = new FrameCounter(() => undefined)
   for (const [from, atMs] of requests) {

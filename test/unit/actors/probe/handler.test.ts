@@ -13,7 +13,7 @@ function setUp(answer: ProbeReply | undefined = { kind: "observed", observations
   }
   const { handler, metrics } = bound(new ProbeEndpoint(probe, () => nowMs))
   return {
-    asked: calls,
+    calls,
     later: (ms: number) => void (nowMs += ms),
     post: async (query: string, method = "POST") => {
       const head = { method, path: "/debug/probe", local: true, header: () => "", body: "" }
@@ -31,7 +31,7 @@ function setUp(answer: ProbeReply | undefined = { kind: "observed", observations
 const bound = (it: ProbeEndpoint) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
 
 test("a request names a Service and probes; an invalid one gets a helpful error", async (t) => {
-  const { post, asked: calls } = setUp()
+  const { post, calls } = setUp()
   t.is(await post("service=default/web&ask=endpoints,returnPath"), `200 ${JSON.stringify(observations)}`)
   t.deepEqual(calls, [["default/web", ["endpoints", "returnPath"], {}]])
   t.is(await post("service=192.0.2.1&ask=endpoints"), "400 service must be NAMESPACE/NAME")
@@ -45,7 +45,7 @@ test("a request names a Service and probes; an invalid one gets a helpful error"
 })
 
 test("ten requests a second are answered; the others are rejected and counted", async (t) => {
-  const { post, later, counts, asked: calls } = setUp()
+  const { post, later, counts, calls } = setUp()
   for (let i = 0; i < 12; i++) await post("service=default/web&ask=endpoints")
   t.is(calls.length, 10)
   t.regex(await post("service=default/web&ask=endpoints"), /^429 this speaker accepts 10 probe requests a second/)

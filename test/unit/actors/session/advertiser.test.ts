@@ -11,7 +11,7 @@ type SendResult = ReturnType<NonNullable<Network["sendToAllNodes"]>>
 const sendResult: SendResult = { ok: true, value: undefined }
 const down: SendResult = { ok: false, error: { code: "ENETDOWN", message: "no link" } }
 
-/** One advertiser whose waits are noted, on a clock that jumps from one to the next. After all outcomes the link is there. */
+/** Runs one advertiser and records its delays. The clock jumps to each timer. After the given outcomes, sends succeed. */
 async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], rounds: number) {
   const waits: number[] = []
   const sent: Uint8Array[] = []
@@ -59,7 +59,7 @@ test("Router Advertisements are sent at once, three in six seconds, then every 7
   t.deepEqual(waits.slice(0, 2), [3_000, 3_000])
   const later = waits.slice(2)
   t.true(later.every((wait) => wait >= 7_500 && wait <= 10_000))
-  // Two neighbours that began together do not stay together.
+  // Jitter keeps two neighbours that started together from staying in sync.
   t.true(new Set(later).size > 1)
   t.is(sent[0]?.[0], 134)
 })
@@ -124,11 +124,11 @@ test.serial("each link with an unnumbered peer has one sender, until its last su
   speaker.want(a, b, c, ...numbered)
   await until("all peers", () => listed("abcde"))
   t.deepEqual(devices.sort(), ["eth0", "eth1"])
-  // With one of its two peers gone, the sender on eth0 goes on: it does not begin again.
+  // The sender on eth0 continues without a restart when one of its two peers is removed.
   speaker.want(b, ...numbered)
   await until("peers gone", () => listed("bde"))
   t.deepEqual(devices, ["eth0", "eth1"])
-  // The one of eth1 was stopped: with its peer another one begins.
+  // The sender on eth1 was stopped, so a new one starts with its peer.
   speaker.want(b, c, ...numbered)
   await until("back", () => devices.length > 2)
   t.deepEqual(devices, ["eth0", "eth1", "eth1"])

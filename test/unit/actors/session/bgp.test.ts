@@ -410,7 +410,7 @@ test.serial("writing pauses while a peer does not read, and then only the latest
   let last = 0
   await until("the system takes no more", () => {
     last++
-    // Different preference means nothing to an external peer, but it is a changed route all the same.
+    // A different preference has no effect on an external peer, but still counts as a changed route.
     speaker.want(
       peer(
         "a",

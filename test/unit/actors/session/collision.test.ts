@@ -57,7 +57,7 @@ interface Stage {
   readonly port: number
 }
 
-/** We have connected and are in OpenSent; the peer can call us too. */
+/** The speaker has connected and is in OpenSent. The peer can also connect to it. */
 async function bothWays(t: ExecutionContext, settings: Partial<SessionSettings>): Promise<Stage> {
   const fake = await startFakePeer({ answer: () => {} })
   const speaker = startSpeaker()
@@ -208,7 +208,7 @@ requires(linux).serial("unknown hosts are disconnected without a NOTIFICATION, a
   t.pass()
 })
 
-/** A router that connects to the node and takes its session. Counts the UPDATEs with routes that it gets there. */
+/** Simulates a router that connects to the node and establishes a session. Counts the UPDATEs with routes that it receives. */
 function connectFrom(
   environment: Environment,
   gracefulRestart: boolean,

@@ -1,4 +1,4 @@
-// A drained node's routes: the last choice first (RFC 8326), then withdrawn; the session stays.
+// A drained node's routes first get GRACEFUL_SHUTDOWN (RFC 8326) and are then withdrawn. The session stays up.
 import test from "ava"
 import type { DesiredPeer, RouteGroup } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"

@@ -7,7 +7,7 @@ import type { TreeNode } from "../../../../supervision/introspection.ts"
 import { type FakePeer, type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
-/** A router that means harm, or has gone mad, beside one that behaves. The BGP thread is a real one. */
+/** Runs a hostile router next to a well-behaved one, against a real BGP thread. */
 
 /** The fake peers send no periodic KEEPALIVEs, so the hold time must outlast a flood on a busy machine. */
 const holdSeconds = 3600
@@ -21,7 +21,7 @@ function peer(name: string, { port }: FakePeer, settings: Partial<SessionSetting
   }
 }
 
-/** Both sessions are up; `bad` is the connection of the one that means harm. */
+/** Establishes both sessions. `bad` is the hostile peer's connection. */
 async function startWithGoodPeer(settings: Partial<SessionSettings>) {
   const speaker = startSpeaker({ thread: true })
   const fakes = [
@@ -41,7 +41,7 @@ async function startWithGoodPeer(settings: Partial<SessionSettings>) {
   return { speaker, bad, end }
 }
 
-/** As fast as it is taken, until the condition holds. */
+/** Sends as fast as the socket accepts, until the condition holds. */
 async function flood(
   { socket }: FakeConnection,
   messages: readonly Message[],
@@ -65,7 +65,7 @@ const attributes = {
   nextHop: "192.0.2.77" as Ip,
 } as const
 
-/** How many messages wait for the actor of that session. */
+/** Returns the mailbox length of the session's actor. */
 async function waiting(speaker: Speaker, name: string): Promise<number> {
   const find = (node: TreeNode): TreeNode | undefined =>
     node.path.endsWith(`/${name}`) ? node : node.children.map(find).find((found) => found !== undefined)

@@ -145,14 +145,14 @@ const misbehaviors: readonly Misbehavior[] = [
   },
 ]
 
-/** A message of this type around a body. */
+/** Adds a header of this type to a body. */
 function framed(type: number, body: readonly number[]): Uint8Array {
   const length = 19 + body.length
   return Uint8Array.of(...Array<number>(16).fill(0xff), length >> 8, length & 0xff, type, ...body)
 }
 
 const speakerWithDefaults = (): Speaker => startSpeaker({ config: {} })
-/** MetalLB's waits: twice at once, then after 1, 2, 4 … seconds less up to a quarter. */
+/** MetalLB's backoff: two attempts at once, then after 1, 2, 4 … seconds, minus up to 25 %. */
 const triesWithin = (ms: number): number => 2 + Math.log2(1 + ms / 750)
 
 for (const { title, answer, settings, expectedError, established } of misbehaviors)

@@ -31,7 +31,7 @@ test.serial("a new BFD failure takes only its session down at once, and the sess
   await speaker.reached("b", "established")
   sendPaths(speaker, { a: { losses: 2, up: false } })
   sendPaths(speaker, { a: { losses: 2, up: true } })
-  // BFD's thread was restarted and counts anew.
+  // The BFD thread was restarted, so its counter starts at zero.
   sendPaths(speaker, { a: { losses: 0, up: false } })
   await handled(speaker)
   t.deepEqual(

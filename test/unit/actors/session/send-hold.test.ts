@@ -35,7 +35,7 @@ async function withFullBuffer(t: ExecutionContext) {
     server.close()
   })
   await until("the connection", () => seen.events.length > 0)
-  // More than the buffers of both kernels take.
+  // More than the send and receive buffers can hold.
   t.false(connection.write(new Uint8Array(64 * 1024 * 1024)))
   return { simulator, connection, peer, seen }
 }

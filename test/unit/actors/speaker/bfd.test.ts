@@ -52,7 +52,7 @@ const report = (id: BfdSessionId, state: "up" | "down", pathLosses: number): Bfd
 })
 
 const noMessages = { opens: 0, updates: 0, notifications: 0, keepalives: 0, routeRefreshes: 0, total: 0 }
-/** As BGP tells of a peer on the link of eth1, connected to that address. */
+/** The BGP report for an unnumbered peer on eth1 that is connected to this address. */
 const unnumbered = (address: string): SessionReport => ({
   name: "link",
   address: "eth1",

@@ -1,4 +1,4 @@
-// Three speakers with the same facts: who answers, who stands by, and who advertises.
+// Three speakers with the same facts must agree on the leader, the standbys and the BGP advertisers.
 import test from "ava"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"

@@ -3,7 +3,7 @@ import type { ProbeReply, ProbeCommand } from "../../../../actors/probe/messages
 import { endpoints, service } from "../../../support/announcer/facts.ts"
 import { type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
-/** The observer of the harness answers at once, and has seen nothing. */
+/** The harness's observer replies at once, with no observations. */
 const requestProbe = ({ system, root }: Speaker, key: string): Promise<unknown> =>
   system.ask<ProbeCommand, ProbeReply>(
     root,

@@ -12,24 +12,24 @@ import { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { plain, pods, put } from "../../../support/speaker/harness.ts"
 import { isVersionCheck, tablesAfter } from "../../../support/speaker/tables.ts"
 
-/** Three speakers on three simulated hosts, with the real gossip between them. Their layer 2 is a table to look at. */
+/** Runs three speakers on simulated hosts with real gossip. Their layer 2 thread only records its table. */
 
 const hosts = ["alpha", "bravo", "charlie"]
-// Led by charlie, charlie, bravo, alpha; after them come bravo, bravo, alpha, charlie.
+// The leaders are charlie, charlie, bravo and alpha. The standbys are bravo, bravo, alpha and charlie.
 const addresses = ["192.0.2.10", "192.0.2.11", "192.0.2.12", "192.0.2.13"]
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const addressOf = (host: string) => `10.0.0.${hosts.indexOf(host) + 1}`
 
 interface Ring {
   readonly sim: Simulator
-  /** What each living host answers for. */
+  /** The addresses that each live host answers for. */
   readonly tables: Map<string, readonly string[]>
-  /** Every table that was published: who, and what. */
+  /** Every published table, with its host. */
   readonly published: { readonly host: string; readonly ips: readonly string[] }[]
   readonly systems: Map<string, System>
   start(host: string, secretKey?: string): void
   die(host: string): void
-  /** Exactly these hosts answer, one for each address, in the order of `addresses`. */
+  /** Returns true if exactly these hosts answer, one for each address, in the order of `addresses`. */
   led(...by: readonly string[]): boolean
 }
 

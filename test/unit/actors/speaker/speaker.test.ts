@@ -378,7 +378,7 @@ test("during an API server outage nothing moves, and elections continue", async 
   t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.13"])
 })
 
-/** Every table and every set of routes that any life of a thread was told after the first full one. */
+/** All tables and route sets that any incarnation of a thread received after the first full one. */
 const tables = (it: Speaker) => it.layer2.flatMap(tablesAfter).map(({ entries }) => entries.map(({ ip }) => ip))
 const routes = (it: Speaker) =>
   it.bgp
@@ -445,7 +445,7 @@ for (const [what, error] of [
       await it.members("alpha", "bravo", "charlie")
       await it.pass(30_000 + offsetMs)
       t.false(it.addresses()?.includes("192.0.2.13"), "alpha leads it")
-      // The BGP thread reports all the while, as it does when sessions come and go.
+      // The BGP thread reports continuously, as it does when sessions flap.
       await it.bgpReport({ kind: "bgp-report", sessions: [] })
       await it.members(member("alpha", "dead"), "bravo", "charlie")
       let ms = 0

@@ -1,4 +1,4 @@
-// One speaker whose wire watch tells of splits, many at once: what it reports to the controller.
+// Tests what a speaker reports to the controller when its layer 2 thread detects many split brains at once.
 import test from "ava"
 import { maxServiceFindings, reportTtlMs } from "../../../../config/cluster-api.ts"
 import { splitBrain } from "../../../../decisions/service-conditions.ts"
@@ -80,7 +80,7 @@ test("a split brain lasts while this node yields the address, also across an ann
   await it.pass(120_000)
   t.deepEqual(reported(it), ["default/web-0"])
   const message = reports(it).at(-1)?.findings[0]?.message ?? ""
-  // What the controller makes of it.
+  // The condition that the controller derives from it.
   const condition = { status: "True", reason: "GossipSplit", message } as const
   it.cluster.changeService("default/web-0", { conditions: { [splitBrain.type]: condition } })
   await it.kill("/speaker/announcer")

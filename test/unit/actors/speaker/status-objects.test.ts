@@ -4,7 +4,7 @@ import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { member, speaker } from "../../../support/speaker/harness.ts"
 
-/** `default/web@charlie eth0` for each, sorted. */
+/** Formats each object as `default/web@charlie eth0`, sorted. */
 const summarize = (server: EmbeddedApi, kind: string) =>
   custom(server, kind)
     .map((object) => {
@@ -15,7 +15,7 @@ const summarize = (server: EmbeddedApi, kind: string) =>
     .sort()
     .join("; ")
 
-/** A cluster of two nodes with one Service of that address, as an API server has it. */
+/** Adds two nodes and one Service with this address to the API server. */
 function populate({ objects }: EmbeddedApi, address: string): void {
   const metadata = { name: "web", namespace: "default" }
   for (const name of ["alpha", "charlie"]) {
@@ -60,7 +60,7 @@ test("two speakers write status objects with leader and peers, and restore delet
   const [alpha, charlie] = speakers
   if (alpha === undefined || charlie === undefined) return t.fail()
   t.teardown(() => Promise.all(speakers.map(({ system }) => system.stop())))
-  /** The API server's time goes by itself, the speakers' does not. */
+  /** The API server runs on real time, and the speakers on virtual time. */
   const eventually = async (holds: () => boolean, expected: string) => {
     const passing = async () => {
       for (const one of speakers) await one.pass(500)

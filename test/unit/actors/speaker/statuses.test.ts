@@ -6,7 +6,7 @@ import { member, plain, put, type Speaker, speaker } from "../../../support/spea
 
 // 192.0.2.10 is led by charlie, which is this node; .13 by alpha, then charlie.
 
-/** Every set of that kind that the API was told, in order; each may be a little late. */
+/** Returns every desired set of this kind that was sent to the API, in order. Each may be slightly delayed. */
 async function desiredStatuses(
   it: Speaker,
   kind: DesiredServiceStatuses["kind"],

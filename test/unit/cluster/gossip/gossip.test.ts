@@ -10,7 +10,7 @@ import { realEnvironment } from "../../../../supervision/real-environment.ts"
 import { startSystem, type System } from "../../../../supervision/system.ts"
 import { until } from "../../../support/gossip/processes.ts"
 
-/** Everything quick, so that a test waits little. */
+/** Short intervals keep the tests fast. */
 const profile = {
   probeIntervalMs: 500,
   probeTimeoutMs: 200,

@@ -10,7 +10,7 @@ import { fixedRandom } from "../../../support/gossip/random.ts"
 const loopback = parseIp("10.0.0.1")
 if (!loopback) throw new Error("an address")
 
-/** One machine on the desk: what is put in, what comes out, one step at a time. */
+/** Drives one state machine step by step, and records its effects. */
 export class Harness {
   state: State
   nowMs = 0
@@ -41,7 +41,7 @@ export class Harness {
     this.nowMs += ms
     return this
   }
-  /** Others, alive at incarnation 1, each at the address 10.0.0.n; what was queued about them is forgotten. */
+  /** Adds members that are alive at incarnation 1, each at 10.0.0.n, and clears their queued broadcasts. */
   with(...names: readonly string[]): this {
     for (const name of names) this.receive(aliveAt(name, 1))
     return this.quiet()
@@ -64,7 +64,7 @@ export class Harness {
   of<K extends Effect["kind"]>(kind: K): Extract<Effect, { kind: K }>[] {
     return this.effects.filter((effect): effect is Extract<Effect, { kind: K }> => effect.kind === kind)
   }
-  /** What was sent, whom to, unwrapped. */
+  /** Returns the sent messages, unwrapped, with their recipients. */
   sent(): { to: string; messages: readonly PacketMessage[] }[] {
     return this.of("send").map(({ to, payload }) => {
       const packet = decodePacket(payload, { label: new Uint8Array(), keys: [] })

@@ -9,7 +9,7 @@ const endpoint = (name: string) => {
   const [address = "", port] = at(name).split(":")
   return { address, port: Number(port) }
 }
-/** The answer to the last stream that was opened. */
+/** Replies to the last opened stream. */
 function reply(harness: Harness, ...nodes: readonly PushPullNode[]): Harness {
   const exchange = harness.of("open").at(-1)?.exchange ?? "none is open"
   return harness.put({

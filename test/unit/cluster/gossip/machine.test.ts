@@ -71,7 +71,7 @@ const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078"
 const receive = (state: State, incoming: PacketMessage, nowMs = 0) =>
   step(state, packet(incoming), nowMs, fixedRandom(7))
 
-/** Self, p, q, r and s, and x as the recording says it was. */
+/** Builds a ring of self, p, q, r, s, and x in its recorded state. */
 function ringFor({ id, before, message: incoming }: Transition): State {
   const others = id.includes("ring-of-3") ? ["p"] : ["p", "q", "r", "s"]
   const aboutSelf = id.startsWith("self")
@@ -122,7 +122,7 @@ const queued = (state: State): PacketMessage[] =>
       return decoded.ok ? [decoded.value] : []
     })
 
-/** memberlist takes or dies of these two; we drop them, so that nobody hears them from us. */
+/** memberlist accepts these two or crashes on them. Troupe drops them, so that it never forwards them. */
 const refusedByUs = ["vsn/unknown/alive-no-vsn", "vsn/unknown/alive-3-byte-vsn"]
 
 let sequence: State | undefined
@@ -131,7 +131,7 @@ for (const transition of vectors.stateMachine.transitions) {
   const { id, before, after, message: incoming, broadcasts, events, healthScoreAfter, confirmationsAfter } = transition
   const times = (names.get(id) ?? 0) + 1
   names.set(id, times)
-  // The rows of a sequence go on from one another: run them while collecting the tests, in order.
+  // Each row of a sequence continues from the previous one, so they run in order while the tests are declared.
   const start = id.includes("/sequence/") ? (sequence ??= ringFor(transition)) : ringFor(transition)
   const event: Event = incoming.pushPullEntry
     ? {

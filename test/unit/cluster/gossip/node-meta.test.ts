@@ -1,4 +1,4 @@
-// What speakers say of themselves in gossip: there and back, within 512 bytes, whatever comes.
+// Node meta must round-trip and fit 512 bytes for any input.
 import test from "ava"
 import fc from "fast-check"
 import {
@@ -117,7 +117,7 @@ test("any node meta that fits survives a round trip", (t) => {
   })
   fc.assert(
     fc.property(nodeMeta, (input) => {
-      // Those of one epoch stand together.
+      // Claims are grouped by epoch.
       const byEpoch = Map.groupBy(input.claims, ({ epoch }) => epoch)
       const want = { ...input, claims: [...byEpoch.values()].flat() }
       t.deepEqual(decodeNodeMeta(encodeNodeMeta(input)), JSON.parse(JSON.stringify(want)))

@@ -4,7 +4,7 @@ import { addrOf, aliveAt, at, Harness } from "./harness.ts"
 const source = { sourceAddr: Uint8Array.of(10, 0, 0, 1), sourcePort: 7946, sourceNode: "self" }
 const noSource = { sourceAddr: undefined, sourcePort: 0, sourceNode: "" }
 
-/** Whom the next tick probes, after the wrap that a new ring begins with may have been used up. */
+/** Ticks until a probe starts. A new ring may spend its first tick on wrapping around. */
 function probing(harness: Harness): Harness {
   harness.after(1000).timer("probe")
   if (!harness.state.probe) harness.after(1000).timer("probe")
@@ -243,7 +243,7 @@ test("a round probes each other alive or suspect member once", (t) => {
   const probed: string[] = []
   for (let round = 0; round < 40; round++) {
     harness.after(10).timer("probe")
-    // A tick that comes past the end, and to nobody worth probing within a ring's length, is idle.
+    // A tick at the end of a round is idle if it finds no member to probe.
     const { probe } = harness.state
     if (!probe) continue
     probed.push(probe.target)

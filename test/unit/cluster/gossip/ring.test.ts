@@ -6,7 +6,7 @@ import { Ring } from "./ring.ts"
 const seeds = Array.from({ length: 12 }, (_, i) => i + 1)
 const nameOf = (i: number) => `node-${String(i).padStart(3, "0")}`
 
-/** All know the address of the first, as speakers know their pods' addresses. */
+/** All nodes know the first one's address, as speakers know the addresses of their Pods. */
 function formed(seed: number, size: number): Ring {
   const ring = new Ring(seed)
   for (let i = 0; i < size; i++) ring.start(nameOf(i), i + 1, i === 0 ? [] : [nameOf(0)])
@@ -41,7 +41,7 @@ for (const size of [2, 3, 5, 10, 40]) {
       const killedMs = ring.nowMs
       ring.kill(victim)
       const gone = () => [...ring.stations.values()].every(({ name, up }) => !up || ring.view(name, victim) === "dead")
-      // Someone's ring reaches the victim: on average soon, at worst after two rounds. Then the probe, then suspicion.
+      // Some node probes the victim, soon on average and after two rounds at worst. The probe and the suspicion follow.
       t.true(ring.run(minMs + 10_000, gone), `seed ${seed}: not within ${minMs + 10_000} ms`)
       t.true(ring.nowMs - killedMs >= minMs, `seed ${seed}: after ${ring.nowMs - killedMs} ms already`)
       t.deepEqual(
@@ -148,7 +148,7 @@ for (const partedMs of [2000, 15_000, 120_000]) {
         for (const other of ring.stations.keys())
           if (left.has(name) === left.has(other)) t.is(ring.view(name, other), "alive", `seed ${seed}`)
       ring.parted = () => false
-      // Those that know the first one's address look for it at least once a minute.
+      // Nodes that know the first one's address try to join it at least once a minute.
       t.true(
         ring.run(75_000, () => ring.agreed()),
         `seed ${seed}`,

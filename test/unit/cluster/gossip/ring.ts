@@ -19,7 +19,7 @@ interface Station {
   readonly endpoint: Endpoint
   state: State
   up: boolean
-  /** Of its present life: what was meant for an earlier one is lost. */
+  /** Incremented on each restart. Events for an earlier generation are dropped. */
   generation: number
   readonly timers: Map<string, number>
   readonly events: { atMs: number; what: string }[]
@@ -31,14 +31,14 @@ interface Due {
   readonly run: () => void
 }
 
-/** A whole ring in virtual time: machines, and a network between them that may lose, delay and part. Same seed, same run. */
+/** A ring on virtual time, with a network that can drop, delay and partition. The same seed gives the same run. */
 export class Ring {
   nowMs = 0
   /** Share of datagrams lost. */
   loss = 0
-  /** True where nothing passes from one to the other. */
+  /** Returns true if all traffic from one node to the other is blocked. */
   parted: (from: string, to: string) => boolean = () => false
-  /** True where datagrams do not pass, though streams do. */
+  /** Returns true if datagrams are blocked, but streams are not. */
   deaf: (from: string, to: string) => boolean = () => false
   datagrams = 0
   readonly stations = new Map<string, Station>()
@@ -53,7 +53,7 @@ export class Ring {
     this.#settings = settings
   }
 
-  /** A new node, or a restarted one at its old place: it knows nobody. */
+  /** Starts a new or restarted node with an empty member table. */
   start(name: string, host: number, peers: readonly string[] = []): void {
     const address = parseIp(`10.0.${host >> 8}.${host & 255}`)
     if (!address) throw new Error(`no such host: ${host}`)
@@ -81,12 +81,12 @@ export class Ring {
     return station
   }
 
-  /** What one node says of another. */
+  /** Returns a member's state as seen by another node. */
   view(of: string, name: string): Member["state"] | undefined {
     return membersOf(this.station(of).state).find((member) => member.name === name)?.state
   }
 
-  /** Everybody up sees everybody up alive, and nobody else as a member. */
+  /** Returns true if every running node sees exactly the running nodes as alive members. */
   agreed(): boolean {
     const up = [...this.stations.values()].filter((station) => station.up && station.state.leaving === "no")
     const names = up.map(({ name }) => name).sort()
@@ -149,7 +149,7 @@ export class Ring {
       case "members-changed":
       case "verified":
       case "left":
-        return // nothing to carry, or looked up in the state
+        return // These effects need no delivery, or are read from the state.
     }
   }
 
@@ -188,7 +188,7 @@ export class Ring {
     })
   }
 
-  /** For a station's present life. */
+  /** Schedules `run` for the station's current generation. */
   #at(afterMs: number, station: Station, run: () => void): number {
     const { generation } = station
     const order = ++this.#order

@@ -14,7 +14,7 @@ const label = new Uint8Array()
 const key = new Uint8Array(32)
 const member = "10.0.0.2"
 
-/** The server side alone: strangers are objects, so nothing depends on time or on a socket. */
+/** Tests the stream server alone. Clients are plain objects, so nothing depends on time or sockets. */
 function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   const requests: { exchange: string; message: StreamMessage }[] = []
   const errors: Record<string, number> = {}
@@ -38,7 +38,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
       settled() {},
     },
   })
-  /** `fetches`: whether it takes what it is sent. */
+  /** `fetches` is true if the client reads its responses. */
   const connect = (address: string, fetches = true) => {
     const client = { open: true, sent: 0 }
     const handlers: TcpHandlers = streams.accept({
@@ -60,7 +60,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   }
   return { streams, requests, faults: errors, connect }
 }
-/** One that should have so many members, one of them where we know. */
+/** Builds a state that expects `count` members, one of them at a known address. */
 function machineWith(count: number): State {
   const others = Array.from({ length: count - 1 }, (_, i) => ({ address: `10.9.${i >> 8}.${i & 255}`, port: 7946 }))
   return new Harness().put({ kind: "peers", peers: [{ address: member, port: 7946 }, ...others] }).state

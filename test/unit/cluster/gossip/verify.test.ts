@@ -1,4 +1,4 @@
-// What others say of themselves, and whether they answer now: the real actor on simulated machines.
+// Tests node meta and member verification with the real actor on simulated machines.
 import test from "ava"
 import { gossipActor } from "../../../../cluster/gossip.ts"
 import type { GossipCommand, Member, Members, VerifyResult } from "../../../../cluster/messages.ts"
@@ -154,7 +154,7 @@ test("a busy node reads a pending ack before it reports the member as silent", (
     const harness = new Harness().with("b").put({ kind: "verify", id: "1", node: "b", timeoutMs: 60 })
     const [ping] = harness.sent().flatMap(({ messages }) => messages)
     if (ping?.kind !== "ping") return t.fail()
-    // Its timers come first.
+    // The timers fire before the reply is read.
     for (const timer of Object.keys(harness.timers())) harness.after(100).timer(timer)
     t.deepEqual(outcomes(harness), [])
     const [last = ""] = Object.keys(harness.timers())

@@ -1,4 +1,5 @@
-// Whole speakers with a witness: parted on layer 2, both announce, and it is seen; nothing else waits for it.
+// Tests whole speakers with a witness. In a layer 2 partition both sides announce and the split brain is detected. Nothing
+// else depends on the witness.
 import test from "ava"
 import { selectAddressesToYield, type SplitBrainAction } from "../../../../actors/announcer/yield-to-witness.ts"
 import type { WitnessConflict } from "../../../../cluster/witness/messages.ts"
@@ -146,7 +147,7 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
   await pass(5000)
   t.deepEqual(it.addresses(), [web])
   t.deepEqual(memory.holders(web), ["charlie"])
-  // bravo goes by other facts, and announces the same address.
+  // bravo has different facts, and announces the same address.
   const store = memory.store()
   const renew = async (epoch?: number) =>
     store.exchange({ node: "bravo", macs: ["02:00:00:00:00:0b"], ttlMs: 5000 }, [

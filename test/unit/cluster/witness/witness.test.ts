@@ -1,4 +1,4 @@
-// The witness actor on virtual time: what it claims, what it finds, and that nothing waits for it.
+// Tests the witness actor on virtual time: its claims, its conflicts, and that nothing blocks on it.
 import test from "ava"
 import { findConflictingClaim } from "../../../../cluster/witness/claims.ts"
 import type { WitnessClaim, WitnessCommand, WitnessReport } from "../../../../cluster/witness/messages.ts"

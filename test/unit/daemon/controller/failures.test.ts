@@ -12,9 +12,9 @@ import { definitions } from "../../../../kubernetes/resources/definitions.ts"
 import { realEnvironment } from "../../../../supervision/real-environment.ts"
 import { refTo, startSystem } from "../../../../supervision/system.ts"
 import { recordingLog, until } from "../../../support/supervision/harness.ts"
-import { addresses, doubles, namespace, pool, service } from "../../../support/controller/processes.ts"
+import { addresses, duplicates, namespace, pool, service } from "../../../support/controller/processes.ts"
 
-/** The controller's tree over the real client and the lab's API server, all in this process. */
+/** Runs the controller's tree with the real client and the embedded API server, all in this process. */
 async function start(t: ExecutionContext, time: Time = realTime) {
   const server = await startEmbeddedApi({ listen: [{}], definitions })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
@@ -36,7 +36,7 @@ async function start(t: ExecutionContext, time: Time = realTime) {
   const api = kubernetesClusterApi(cluster.value, { namespace, log, time })
   const system = startSystem({ name: "test", environment: realEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
-  // Every address that a Service ever had, by uid: one that it keeps shows once.
+  // Every address that each Service has had, by uid. An unchanged address appears once.
   const had = new Map<string, string[]>()
   api.watch(
     { services: true },
@@ -97,11 +97,11 @@ test("allocation survives API failures, Service churn and crashing pools", async
   await until(() => served(server, count), 60_000)
   Object.assign(server.chaos, { errorRate: 0, delayMs: 0 })
   await until(async () => (await metrics())?.pools[0]?.inUse === BigInt(count), 60_000)
-  t.deepEqual(doubles(server), [])
+  t.deepEqual(duplicates(server), [])
   for (const all of had.values()) t.is(all.length, 1, all.join(" → "))
   t.true(failures().length > 0)
   for (const { fields } of failures()) t.regex(String(fields["service"]), /^default\/s\d+$/)
-  // 73 Services, a third of the writes in vain, each tried again later and later.
+  // There are 73 Services. A third of the writes fail, and are retried with backoff.
   t.true(writes() < 4 * 73, `${writes()} writes`)
 })
 
@@ -111,7 +111,7 @@ test("rejected requests are retried with back-off", async (t) => {
   const startMs = performance.now()
   server.objects.put(service("web"))
   await until(() => writes() >= 5)
-  // 0.2, 0.4, 0.8 and 1.6 s, each less a fifth at most.
+  // The delays are 0.2, 0.4, 0.8 and 1.6 s, each minus up to 20 %.
   t.true(performance.now() - startMs > 2_400)
   server.chaos.errorRate = 0
   await until(() => served(server, 1))
@@ -127,7 +127,7 @@ test("Retry-After is respected", async (t) => {
   const startMs = performance.now()
   server.objects.put(service("web"))
   await until(() => writes() === 2)
-  // Without it, the second would have come after 0.24 s at most.
+  // Without Retry-After, the retry would come within 0.24 s.
   t.true(performance.now() - startMs > 950)
   server.chaos.errorRate = 0
   await until(() => served(server, 1))
@@ -147,7 +147,7 @@ test("a write without a response is retried and applied once", async (t) => {
   })
   server.objects.put(service("web"))
   await until(() => served(server, 1))
-  // The first one reaches the server after all, with a version that is not the present one any more.
+  // The first write reaches the server late, with a stale version.
   server.objects.put(service("other"))
   await until(() => served(server, 2) && had.size === 2)
   t.deepEqual([...had.values()], [["10.0.0.0"], ["10.0.0.1"]])
@@ -187,7 +187,7 @@ test("allocation survives repeated pool crashes during assignments", async (t) =
   }
   await until(() => served(server, count), 60_000)
   await until(async () => (await metrics())?.pools[0]?.inUse === BigInt(count), 60_000)
-  t.deepEqual(doubles(server), [])
+  t.deepEqual(duplicates(server), [])
   for (const all of had.values()) t.is(all.length, 1, all.join(" → "))
   await until(() => writes() === count)
 })

@@ -1,9 +1,9 @@
 import test from "ava"
 import { until } from "../../../support/supervision/harness.ts"
 import type { Daemon } from "../../../support/controller/daemon.ts"
-import { addresses, doubles, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
+import { addresses, duplicates, namespace, pool, service, stage } from "../../../support/controller/processes.ts"
 
-// Each test starts processes of its own; two at a time would only make each other slow.
+// Each test starts its own processes, so running two at once would only slow both down.
 const serial = test.serial
 
 const ready = (daemon: Daemon, how: "ok" | "standby") =>
@@ -36,7 +36,7 @@ serial("a leader that resumes after a freeze stops writing and becomes a standby
   const { api, a, b, kept, names, close } = await two()
   t.teardown(close)
   a.child.kill("SIGSTOP")
-  // What it has not seen when it wakes: an address that came free and went to another.
+  // While the leader is frozen, an address is released and assigned to another Service.
   const [first = "", ...rest] = names
   const freed = addresses(api).get(first)
   api.objects.delete("v1", "Service", first, "default")
@@ -52,13 +52,13 @@ serial("a leader that resumes after a freeze stops writing and becomes a standby
   t.false((await a.debugGet("/debug/actors"))?.includes("/controller/allocator"))
   t.is(addresses(api).get("heir"), freed)
   t.true(kept(rest))
-  t.deepEqual(doubles(api), [])
+  t.deepEqual(duplicates(api), [])
 
-  // It is as good a standby as it was a leader.
+  // The former leader works as a standby.
   b.child.kill("SIGTERM")
   await b.ended
   api.objects.put(service("later"))
   await until(() => addresses(api).get("later") !== "", 60_000)
   t.regex(holder(api), /^a_/)
-  t.deepEqual(doubles(api), [])
+  t.deepEqual(duplicates(api), [])
 })

@@ -92,7 +92,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
     'controller_runtime_reconcile_errors_total{controller="service"}': 0,
   }))
     t.is(first.get(key), value, key)
-  // What an alert compares with `metallb_speaker_announced`: one series for each address, by the Service that has it.
+  // Alerts compare this with `metallb_speaker_announced`. It has one series per address, labelled with its Service.
   t.deepEqual(
     [...first.keys()].filter((key) => key.startsWith("troupe_assigned_address")).sort(),
     [...addresses(api)]
@@ -114,7 +114,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   t.is(total("rest_client_request_duration_seconds_count{"), total("troupe_api_requests_total{"))
   const { host } = new URL(api.url)
   t.true((first.get(`rest_client_requests_total{code="200",host="${host}",method="PUT"}`) ?? 0) >= 2)
-  // An event loop that was never late says 0.
+  // An event loop without lag reports 0.
   t.true((first.get("nodejs_eventloop_lag_p99_seconds") ?? -1) >= 0)
   for (const name of [
     "nodejs_heap_size_used_bytes",
@@ -125,7 +125,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   ])
     t.true((first.get(name) ?? 0) > 0, name)
 
-  // Not valid: the last one stays in force, and an invalid object is no failed update.
+  // The last valid configuration stays active, and an invalid object does not count as a failed update.
   const errors = first.get("metallb_k8s_client_update_errors_total")
   api.objects.put(pool("bad", "nonsense"))
   await until(async () => (await at("metallb_k8s_client_config_stale_bool")) === 1)
@@ -134,7 +134,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   api.objects.delete("metallb.io/v1beta1", "IPAddressPool", "bad", namespace)
   await until(async () => (await at("metallb_k8s_client_config_stale_bool")) === 0)
 
-  // A second one stands by: nothing loaded, no pools, not the master.
+  // A second controller is a standby. It has no configuration and no pools, and is not the leader.
   const two = controller("two")
   await until(async () => (await two.debugGet("/readyz")) === "standby\n", 60_000)
   const master = 'leader_election_master_status{name="troupe-controller"}'
@@ -147,7 +147,7 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
     [],
   )
 
-  // An API server in trouble: writes fail, are tried again, and are seen to.
+  // When the API server fails, writes are retried and the metrics show it.
   api.chaos.errorRate = 0.5
   for (const name of ["a", "b"]) api.objects.delete("v1", "Service", name, "default")
   for (let i = 0; i < 12; i++) api.objects.put({ ...service(`more-${i}`) })

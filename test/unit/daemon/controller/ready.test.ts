@@ -3,9 +3,16 @@ import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { until } from "../../../support/supervision/harness.ts"
 import { startDaemon } from "../../../support/controller/daemon.ts"
-import { addresses, namespace, pool, service, type Stage, stage } from "../../../support/controller/processes.ts"
+import {
+  addresses,
+  namespace,
+  pool,
+  service,
+  type ControllerFixture,
+  stage,
+} from "../../../support/controller/processes.ts"
 
-let at: Stage
+let at: ControllerFixture
 test.before(async () => {
   at = await stage()
 })

@@ -1,4 +1,4 @@
-// What a node claims by the policy `sticky`, step by step in time.
+// Tests a node's claims under the policy `sticky` over time.
 import test from "ava"
 import { type ClaimState, type HeldAddress, nextClaims } from "../../../../actors/announcer/sticky-claims.ts"
 import { addressTag } from "../../../../cluster/node-meta.ts"

@@ -1,4 +1,4 @@
-// Who leads by election policies, and why: the decision as a table.
+// Tests the leader and the reasons under each election policy.
 import test from "ava"
 import { decideLayer2 } from "../../../../decisions/announcement/layer2.ts"
 import { computeFailoverRank } from "../../../../decisions/announcement/failover-rank.ts"

@@ -1,4 +1,4 @@
-// The policy `spread` as a function: even, the same for all, and little moves.
+// Tests the `spread` function. It must be balanced, deterministic and move few addresses.
 import test from "ava"
 import fc from "fast-check"
 import { type SpreadEntry, distributeAddresses } from "../../../../decisions/announcement/spread.ts"
@@ -10,7 +10,7 @@ const addresses = (count: number, net = 0) =>
   Array.from({ length: count }, (_, i) => ip(`198.18.${net + (i >> 8)}.${i & 255}`))
 const entry = (address: Ip, fit: readonly string[], able = fit): SpreadEntry => ({ ip: address, fit, able })
 
-/** Who has it, by the order and those that are able. */
+/** Returns the holder of each address, which is the first available node in its order. */
 const holders = (entries: readonly SpreadEntry[]): ReadonlyMap<Ip, string | undefined> => {
   const { orders } = distributeAddresses(entries)
   return new Map(entries.map(({ ip, able }) => [ip, orders.get(ip)?.find((node) => able.includes(node))]))

@@ -65,7 +65,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
     })
     const synced = () => until(() => calls.includes("synced"), "synced")
     const waitFor = (line: string) => until(() => calls.includes(line), line)
-    return { calls, configurations, watch, synced, hear: waitFor }
+    return { calls, configurations, watch, synced, waitFor }
   }
   return { fake, api, log, listen }
 }
@@ -76,7 +76,7 @@ test("a watcher gets the current state, then synced once, then every change", as
     fake.put(services, service("b"))
     fake.put(nodes, node("n1"))
   })
-  const { calls, synced, hear: waitFor } = listen({ services: true, nodes: true })
+  const { calls, synced, waitFor } = listen({ services: true, nodes: true })
   t.deepEqual(calls, [])
   await synced()
   t.deepEqual(calls.filter((line) => line !== "connected").sort(), [
@@ -113,7 +113,7 @@ test("a later watcher is served from the cache, and a stopped one gets nothing",
   await second.synced()
   t.deepEqual(second.calls, ["shop/a ", "connected", "synced"])
   fake.put(services, service("b"))
-  await second.hear("shop/b ")
+  await second.waitFor("shop/b ")
   t.false(first.calls.includes("shop/b "))
   t.is(fake.requests.filter(({ url }) => !url.searchParams.has("watch")).length, 1)
   t.true(fake.requests.length <= lists + 1)
@@ -125,7 +125,7 @@ test("the slices of a Service are merged, and deleting the last one leaves no en
     fake.put(slices, slice("a-1", "a", "10.0.0.1"))
     fake.put(slices, slice("b-1", "b", "10.0.0.9"))
   })
-  const { calls, synced, hear: waitFor } = listen({ endpoints: true })
+  const { calls, synced, waitFor } = listen({ endpoints: true })
   await synced()
   t.deepEqual(calls.filter((line) => line.startsWith("shop")).sort(), [
     "shop/a -> 10.0.0.1,10.0.0.2",
@@ -150,13 +150,13 @@ test("the configuration is delivered whole after all its kinds are listed, and o
     fake.put(pools, pool("blue", "10.1.0.0/24"))
     fake.put(nodes, node("n1"))
     fake.put(peers, { metadata: { name: "tor", namespace: "metallb-system" }, spec: { myASN: 64512, peerASN: 64513 } })
-    // The slowest of the lists.
+    // This list is the slowest.
     fake.intercept(
       ({ url }) => url.pathname === custom("communities"),
       status(503, "ServiceUnavailable", "not yet", { "retry-after": "5" }),
     )
   })
-  const { calls, configurations, synced, hear: waitFor } = listen({ configuration: true })
+  const { calls, configurations, synced, waitFor } = listen({ configuration: true })
   await synced()
   t.deepEqual(
     calls.filter((line) => line.startsWith("pools")),
@@ -178,7 +178,7 @@ test("Node heartbeats and pool counters cause no notification", async (t) => {
     fake.put(pools, pool("blue", "10.1.0.0/24"))
     fake.put(nodes, node("n1"))
   })
-  const { calls, synced, hear: waitFor } = listen({ configuration: true, nodes: true })
+  const { calls, synced, waitFor } = listen({ configuration: true, nodes: true })
   await synced()
   const before = calls.length
   fake.put(nodes, node("n1", { status: { conditions: [{ type: "Ready", status: "True", lastHeartbeatTime: "now" }] } }))
@@ -194,7 +194,7 @@ test("a missing CRD is logged, counts as empty, and does not block the sync", as
   const missing = ({ url }: { readonly url: URL }) => !installed && url.pathname === peers
   const { log, listen } = await start(t, (fake) => {
     fake.put(pools, pool("blue", "10.1.0.0/24"))
-    // Each answers one request.
+    // Each interceptor handles one request.
     for (let i = 0; i < 100; i++) fake.intercept(missing, status(404, "NotFound", "the server could not find it"))
     fake.put(peers, { metadata: { name: "tor", namespace: "metallb-system" }, spec: { myASN: 64512 } })
   })
@@ -214,7 +214,7 @@ test("an object that fails its schema is logged, and the last valid one stays", 
     fake.put(pools, pool("blue", "10.1.0.0/24"))
     fake.put(pools, { ...pool("bad"), spec: { addresses: "10.3.0.0/24" } })
   })
-  const { calls, synced, hear: waitFor } = listen({ configuration: true })
+  const { calls, synced, waitFor } = listen({ configuration: true })
   await synced()
   t.true(calls.includes("pools blue=10.1.0.0/24"))
   fake.put(pools, { ...pool("blue"), spec: {} })
@@ -238,7 +238,7 @@ test("speaker Pods are selected by label and delivered as one set once they have
     fake.put(pods, pod("speaker-a", "10.0.0.1"))
     fake.put(pods, pod("speaker-b"))
   })
-  const { calls, synced, hear: waitFor } = listen({ speakerPods: { labelSelector: "app=metallb,component=speaker" } })
+  const { calls, synced, waitFor } = listen({ speakerPods: { labelSelector: "app=metallb,component=speaker" } })
   await synced()
   t.deepEqual(
     calls.filter((line) => line.startsWith("speakers")),
@@ -253,7 +253,7 @@ test("speaker Pods are selected by label and delivered as one set once they have
 
 test("an outage and its end are each reported once, and the cache stays", async (t) => {
   const { fake, listen } = await start(t, (fake) => fake.put(services, service("a")))
-  const { calls, synced, hear: waitFor } = listen({ services: true, nodes: true })
+  const { calls, synced, waitFor } = listen({ services: true, nodes: true })
   await synced()
   await waitFor("connected")
   await until(() => fake.watches() === 2, "both watches")
@@ -302,7 +302,7 @@ test("a handler that throws is logged and does not stop the others", async (t) =
       synced: () => {},
     },
   )
-  const { synced, hear: waitFor } = listen({ services: true })
+  const { synced, waitFor } = listen({ services: true })
   await synced()
   fake.put(services, service("b"))
   await waitFor("shop/b ")

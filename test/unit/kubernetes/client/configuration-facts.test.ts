@@ -33,7 +33,7 @@ test("the configuration includes BFD profiles, and passwords on request", async 
       api.watch({ configuration: true, passwordSecrets }, { configuration: (facts) => into.push(facts), synced }),
     )
   await watch(true, delivered)
-  // The second kind of watch begins with what the first has read.
+  // The second kind of watch starts from the first one's cache.
   await watch(false, plain)
   t.is(plain[0]?.passwordSecrets, undefined)
   t.deepEqual(plain[0]?.bfdProfiles, [

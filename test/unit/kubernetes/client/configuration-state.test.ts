@@ -118,7 +118,7 @@ test("the object is written despite failures, and not after the desired state is
     kind: "ConfigMap",
     metadata: { name: "later", namespace: ours },
   })
-  // Whatever the client would do about the deletion, it does before it has heard of this.
+  // The client handles the deletion before it sees this later write.
   const { api: other } = await client()
   other.reportConfiguration({ component: "speaker", nodeName: "b", condition: fine })
   await until(() => verdict(server, "speaker-b") === "Valid", "another client's word")

@@ -17,7 +17,7 @@ import {
   until,
 } from "../../../support/kubernetes/client/fake-api.ts"
 
-/** The client against the lab's API server: what is written by one is read by the other. */
+/** Runs the real client against the embedded API server. */
 async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}) {
   const server = await startEmbeddedApi({ listen: [{}], definitions, conversions, ...more })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } })
@@ -161,7 +161,7 @@ test("2,000 Services are listed in pages and all delivered", async (t) => {
   const { server, services, watch } = await start(t)
   for (let i = 0; i < 2000; i++) server.objects.create(service(`s${i}`))
   await watch({ services: true })
-  // With the server's own.
+  // The count includes the API server's own Service.
   t.is(services.size, 2001)
 })
 

@@ -35,7 +35,7 @@ function setUp() {
   const it = createEventAggregator(time, (one) => recorded.push(one))
   return {
     it,
-    told: recorded,
+    recorded,
     pass: (ms: number) => {
       nowMs += ms
       const due = timers.filter(({ atMs }) => atMs <= nowMs)
@@ -48,7 +48,7 @@ function setUp() {
 }
 
 test("of a thousand Events, a hundred are recorded individually and the rest in one Event of the Node", (t) => {
-  const { alone, told: recorded, pass } = setUp()
+  const { alone, recorded, pass } = setUp()
   t.is(alone(1000), 100)
   t.deepEqual(recorded, [])
   pass(1000)
@@ -61,7 +61,7 @@ test("of a thousand Events, a hundred are recorded individually and the rest in 
       message: `900 more Services had a similar Event, for example shop/web-100: announcing from node "alpha" with protocol "layer2"`,
     },
   ])
-  // A second has brought ten more.
+  // After a second, ten more are allowed.
   t.is(alone(11), 10)
   pass(1000)
   t.regex(recorded[1]?.message ?? "", /^1 more Service had a similar Event, for example shop\/web-10:/)
@@ -80,7 +80,7 @@ test("kinds have separate limits, and Events without a node are never aggregated
 })
 
 test("a stopped aggregator records nothing", (t) => {
-  const { it, alone, told: recorded, pass } = setUp()
+  const { it, alone, recorded, pass } = setUp()
   alone(200)
   it.stop()
   pass(5000)

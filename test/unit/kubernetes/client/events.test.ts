@@ -89,7 +89,7 @@ test("Events are limited to 25 per Service, with one more every five minutes", a
   recorder.record(event())
   await settled(27)
   t.is(recorder.counts().suppressed, 76)
-  // What was held back is in the count.
+  // Suppressed Events are included in the count.
   t.is(bodies().at(-1)?.body["count"], 101)
   recorder.record(event())
   pass(300_000)
@@ -149,6 +149,6 @@ test("Events beyond the queue limit are dropped and counted", async (t) => {
   const { fake, recorder } = await start(t)
   fake.intercept(isEvent, () => {})
   for (let i = 0; i < 20_004 + 100; i++) recorder.record(event({ key: `shop/s${i}`, uid: `u${i}` }))
-  // One of each of four lanes is on its way, twenty thousand wait.
+  // Each of four lanes has one Event in flight, and 20,000 are queued.
   t.is(recorder.counts().lost, 100)
 })

@@ -5,13 +5,13 @@ import type { Time } from "../../../../kubernetes/client/time.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
 
 /**
- * One Lease, several machines, virtual time. Each machine has clocks of its own that run at their own rate and whose wall
- * clock jumps, and may be paused: nothing that is due happens before it goes on. Requests take their time, get lost on the
- * way there or back, or come through after the client has given up. Everything follows from the seed.
+ * Simulates one Lease and several machines on virtual time. Each machine's clocks drift, its wall clock jumps, and it may be
+ * paused, which delays its timers. Requests are delayed, lost in either direction, or applied after the client's timeout. The
+ * seed determines everything.
  */
 export class LeaseSimulation {
   nowMs = 0
-  /** Chance of each thing going wrong with a request. */
+  /** The probability of each kind of request failure. */
   faultRate = 0.25
   lease: JsonObject | undefined
   readonly #random: () => number
@@ -35,7 +35,7 @@ export class LeaseSimulation {
     }
   }
 
-  /** Runs until then, or until it holds. `between` is called each time before the clock moves, with all done that was due. */
+  /** Runs until `endMs` or until `holds` is true. `between` is called before each clock step, after all due work. */
   async runUntil(endMs: number, between: () => void, holds: () => boolean = () => false): Promise<void> {
     for (;;) {
       await new Promise((resolve) => setImmediate(resolve))
@@ -77,32 +77,32 @@ export class LeaseSimulation {
 
 export class Machine implements Time {
   paused = false
-  /** No request of this machine gets anywhere until then, in the environment's time. */
+  /** All requests of this machine are dropped until this simulation time. */
   cutOffUntilMs = 0
-  readonly #environment: LeaseSimulation
+  readonly #simulation: LeaseSimulation
   readonly #rate: number
   #wallJumpMs = 0
   #held: (() => void)[] = []
 
-  constructor(environment: LeaseSimulation) {
-    this.#environment = environment
-    this.#rate = 0.95 + 0.1 * environment.random()
-    this.#wallJumpMs = (environment.random() - 0.5) * 1e7
+  constructor(simulation: LeaseSimulation) {
+    this.#simulation = simulation
+    this.#rate = 0.95 + 0.1 * simulation.random()
+    this.#wallJumpMs = (simulation.random() - 0.5) * 1e7
   }
 
-  monotonicMs = () => 5e5 + this.#environment.nowMs * this.#rate
-  wallMs = () => Math.max(1.8e12 + this.#environment.nowMs + this.#wallJumpMs, 0)
-  random = () => this.#environment.random()
+  monotonicMs = () => 5e5 + this.#simulation.nowMs * this.#rate
+  wallMs = () => Math.max(1.8e12 + this.#simulation.nowMs + this.#wallJumpMs, 0)
+  random = () => this.#simulation.random()
   after = (delayMs: number, run: () => void) => this.#later(delayMs / this.#rate, run)
 
   jump(): void {
-    this.#wallJumpMs += (this.#environment.random() - 0.5) * 2e8
+    this.#wallJumpMs += (this.#simulation.random() - 0.5) * 2e8
   }
 
   pauseFor(ms: number): void {
     if (this.paused) return
     this.paused = true
-    this.#environment.at(ms, () => {
+    this.#simulation.at(ms, () => {
       this.paused = false
       const held = this.#held
       this.#held = []
@@ -110,7 +110,7 @@ export class Machine implements Time {
     })
   }
 
-  /** It went away for good: nothing of it ever runs again. */
+  /** Stops the machine permanently. */
   crash(): void {
     this.paused = true
     this.#held = []
@@ -124,7 +124,7 @@ export class Machine implements Time {
       if (this.paused) this.#held.push(due)
       else run()
     }
-    this.#environment.at(delayMs, due)
+    this.#simulation.at(delayMs, due)
     return () => {
       cancelled = true
     }
@@ -133,8 +133,8 @@ export class Machine implements Time {
   readonly cluster: Pick<Cluster, "request"> = {
     request: (request) =>
       new Promise((resolve) => {
-        const environment = this.#environment
-        const goesWrong = () => environment.random() < environment.faultRate / 3
+        const simulation = this.#simulation
+        const goesWrong = () => simulation.random() < simulation.faultRate / 3
         let answered = false
         const answer = (result: Result<unknown, ApiFailure>) => {
           if (answered) return
@@ -145,14 +145,14 @@ export class Machine implements Time {
         const cancel = this.after(request.timeoutMs ?? 30_000, () => answer(err(unreachable("no answer"))))
         if (request.signal?.aborted) return answer(err(unreachable("stopped")))
         request.signal?.addEventListener("abort", () => answer(err(unreachable("stopped"))))
-        if (environment.nowMs < this.cutOffUntilMs || goesWrong())
+        if (simulation.nowMs < this.cutOffUntilMs || goesWrong())
           return void this.after(20, () => answer(err(unreachable("refused"))))
         // Some requests take effect after the client's timeout.
-        const thereMs = goesWrong() ? 20_000 * environment.random() : 100 * environment.random()
-        environment.at(thereMs, () => {
-          const result = environment.serve(request)
+        const thereMs = goesWrong() ? 20_000 * simulation.random() : 100 * simulation.random()
+        simulation.at(thereMs, () => {
+          const result = simulation.serve(request)
           if (goesWrong()) return
-          const backMs = goesWrong() ? 8_000 * environment.random() : 100 * environment.random()
+          const backMs = goesWrong() ? 8_000 * simulation.random() : 100 * simulation.random()
           this.#later(backMs, () => answer(result))
         })
       }),

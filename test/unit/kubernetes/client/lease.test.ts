@@ -22,8 +22,8 @@ interface Candidate {
   readonly reasons: string[]
 }
 
-function candidate(environment: LeaseSimulation, id: string, drainMs = 0): Candidate {
-  const machine = environment.machine()
+function candidate(simulation: LeaseSimulation, id: string, drainMs = 0): Candidate {
+  const machine = simulation.machine()
   const log = memoryLog()
   const options = { ...lease, identity: id }
   const made = elect(
@@ -69,30 +69,30 @@ test("there are never two leaders despite failures, and there is one after they 
   let losses = 0
   await fc.assert(
     fc.asyncProperty(fc.integer(), fc.integer({ min: 2, max: 5 }), async (seed, count) => {
-      const environment = new LeaseSimulation(seed)
-      const all = Array.from({ length: count }, (_, i) => candidate(environment, `c${i}`))
+      const simulation = new LeaseSimulation(seed)
+      const all = Array.from({ length: count }, (_, i) => candidate(simulation, `c${i}`))
       const check = () => {
         const [first, second] = leaders(all).length > 1 ? leaders(all) : working(all)
-        if (second) throw new Error(`at ${environment.nowMs} ms both ${first?.id} and ${second.id} lead`)
+        if (second) throw new Error(`at ${simulation.nowMs} ms both ${first?.id} and ${second.id} lead`)
       }
-      const any = () => all[Math.floor(environment.random() * count)]
+      const any = () => all[Math.floor(simulation.random() * count)]
       let hasFaults = true
       const injectFault = () => {
         if (!hasFaults) return
         const one = any()
-        const what = environment.random()
+        const what = simulation.random()
         if (one === undefined) return
-        if (what < 0.3) one.machine.pauseFor(40_000 * environment.random() ** 2)
-        else if (what < 0.6) one.machine.cutOffUntilMs = environment.nowMs + 30_000 * environment.random()
+        if (what < 0.3) one.machine.pauseFor(40_000 * simulation.random() ** 2)
+        else if (what < 0.6) one.machine.cutOffUntilMs = simulation.nowMs + 30_000 * simulation.random()
         else if (what < 0.8) one.machine.jump()
-        // Calm and storm.
-        else environment.faultRate = environment.random() < 0.5 ? 0.05 : 1.5 * environment.random()
-        environment.at(8_000 * environment.random(), injectFault)
+        // Switch between few faults and many.
+        else simulation.faultRate = simulation.random() < 0.5 ? 0.05 : 1.5 * simulation.random()
+        simulation.at(8_000 * simulation.random(), injectFault)
       }
       injectFault()
-      await environment.runUntil(200_000, check)
+      await simulation.runUntil(200_000, check)
       hasFaults = false
-      environment.faultRate = 0
+      simulation.faultRate = 0
       for (const { terms, reasons } of all) {
         t.deepEqual(
           terms,
@@ -102,126 +102,126 @@ test("there are never two leaders despite failures, and there is one after they 
         starts += terms.length
         losses += reasons.length
       }
-      await environment.runUntil(300_000, check)
+      await simulation.runUntil(300_000, check)
       t.is(working(all).length, 1, `nobody leads in the end, seed ${seed}`)
     }),
     { numRuns: 200 },
   )
-  // Or else nothing was tried.
+  // Otherwise the test would have exercised nothing.
   t.true(starts > 500, `${starts} starts`)
   t.true(losses > 200, `${losses} losses`)
 })
 
 test("a crashed leader is replaced after the lease expires, and one that stops gracefully at once", async (t) => {
-  const environment = new LeaseSimulation(7)
-  environment.faultRate = 0
-  const all = ["a", "b", "c"].map((id) => candidate(environment, id))
+  const simulation = new LeaseSimulation(7)
+  simulation.faultRate = 0
+  const all = ["a", "b", "c"].map((id) => candidate(simulation, id))
   const check = () => t.true(leaders(all).length <= 1 && working(all).length <= 1)
   const hasLeader = () => working(all).length === 1
-  await environment.runUntil(60_000, check, hasLeader)
+  await simulation.runUntil(60_000, check, hasLeader)
   const [first] = working(all)
   t.truthy(first)
   if (first === undefined) return
   first.machine.crash()
   first.crashed = true
-  const crashedMs = environment.nowMs
-  await environment.runUntil(120_000, check, hasLeader)
+  const crashedMs = simulation.nowMs
+  await simulation.runUntil(120_000, check, hasLeader)
   const [second] = working(all)
   t.true(
-    environment.nowMs - crashedMs > 12_000 && environment.nowMs - crashedMs < 22_000,
-    `${environment.nowMs - crashedMs} ms`,
+    simulation.nowMs - crashedMs > 12_000 && simulation.nowMs - crashedMs < 22_000,
+    `${simulation.nowMs - crashedMs} ms`,
   )
   t.true((second?.terms[0] ?? 0) > (first.terms[0] ?? 0))
 
-  const stoppedMs = environment.nowMs
+  const stoppedMs = simulation.nowMs
   let stopped = false
   void second?.election.stop().then(() => (stopped = true))
   t.false(second?.election.leading())
-  await environment.runUntil(120_000, check, () => working(all).some((one) => one !== second))
+  await simulation.runUntil(120_000, check, () => working(all).some((one) => one !== second))
   t.true(stopped)
-  t.true(environment.nowMs - stoppedMs < 5_500, `${environment.nowMs - stoppedMs} ms`)
+  t.true(simulation.nowMs - stoppedMs < 5_500, `${simulation.nowMs - stoppedMs} ms`)
   t.deepEqual(second?.reasons, ["stopped"])
 })
 
 test("the lease is held until the leader's work has stopped", async (t) => {
-  const environment = new LeaseSimulation(3)
-  environment.faultRate = 0
-  const a = candidate(environment, "a", 60_000)
-  await environment.runUntil(
+  const simulation = new LeaseSimulation(3)
+  simulation.faultRate = 0
+  const a = candidate(simulation, "a", 60_000)
+  await simulation.runUntil(
     10_000,
     () => {},
     () => a.atWork,
   )
-  const b = candidate(environment, "b")
+  const b = candidate(simulation, "b")
   const check = () => t.true(working([a, b]).length <= 1)
-  await environment.runUntil(20_000, check)
+  await simulation.runUntil(20_000, check)
   void a.election.stop()
   t.false(a.election.leading())
-  await environment.runUntil(75_000, check)
+  await simulation.runUntil(75_000, check)
   t.true(a.atWork)
-  await environment.runUntil(95_000, check, () => b.atWork)
+  await simulation.runUntil(95_000, check, () => b.atWork)
   t.true(b.atWork)
   t.false(a.atWork)
 })
 
 test("a leader that resumes after a long pause knows at once that it lost leadership", async (t) => {
-  const environment = new LeaseSimulation(11)
-  environment.faultRate = 0
-  const a = candidate(environment, "a")
-  await environment.runUntil(
+  const simulation = new LeaseSimulation(11)
+  simulation.faultRate = 0
+  const a = candidate(simulation, "a")
+  await simulation.runUntil(
     10_000,
     () => {},
     () => a.atWork,
   )
-  const b = candidate(environment, "b")
-  await environment.runUntil(15_000, () => {})
+  const b = candidate(simulation, "b")
+  await simulation.runUntil(15_000, () => {})
   a.machine.pauseFor(60_000)
-  await environment.runUntil(
+  await simulation.runUntil(
     40_000,
     () => {},
     () => b.atWork,
   )
   t.true(b.atWork)
   t.false(a.election.leading())
-  await environment.runUntil(80_000, () => t.true(leaders([a, b]).length <= 1))
+  await simulation.runUntil(80_000, () => t.true(leaders([a, b]).length <= 1))
   t.false(a.atWork)
   t.regex(a.reasons[0] ?? "", /^could not renew the lease .* for 10 s$|is held by b$/)
 })
 
 test("an overwritten or deleted Lease ends leadership with a reason", async (t) => {
-  const environment = new LeaseSimulation(5)
-  environment.faultRate = 0
-  const a = candidate(environment, "a")
-  await environment.runUntil(
+  const simulation = new LeaseSimulation(5)
+  simulation.faultRate = 0
+  const a = candidate(simulation, "a")
+  await simulation.runUntil(
     10_000,
     () => {},
     () => a.atWork,
   )
-  const spec = { ...objectAt(environment.lease, "spec"), holderIdentity: "intruder" }
-  environment.serve({ verb: "update", path: "", resource: "", body: { ...environment.lease, spec } })
-  await environment.runUntil(
+  const spec = { ...objectAt(simulation.lease, "spec"), holderIdentity: "intruder" }
+  simulation.serve({ verb: "update", path: "", resource: "", body: { ...simulation.lease, spec } })
+  await simulation.runUntil(
     20_000,
     () => {},
     () => !a.atWork,
   )
   t.regex(a.reasons[0] ?? "", /is held by intruder$/)
   t.is(a.election.holder(), "intruder")
-  // The intruder does nothing more, so its lease runs out.
-  await environment.runUntil(
+  // The intruder does not renew, so its lease expires.
+  await simulation.runUntil(
     60_000,
     () => {},
     () => a.atWork,
   )
   t.deepEqual(a.terms, [0, 1])
-  environment.lease = undefined
-  await environment.runUntil(90_000, () => {})
+  simulation.lease = undefined
+  await simulation.runUntil(90_000, () => {})
   t.true(a.atWork)
   t.deepEqual(a.terms, [0, 1])
-  t.is(objectAt(environment.lease, "spec")["holderIdentity"], "a")
+  t.is(objectAt(simulation.lease, "spec")["holderIdentity"], "a")
 })
 
 test("a stopped election leaves no timer that keeps the process alive", async (t) => {
-  const environment = new LeaseSimulation(5)
+  const simulation = new LeaseSimulation(5)
   const pending = new Set<object>()
   const time: Time = {
     ...realTime,
@@ -242,7 +242,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
   const started = await new Promise<Election>((resolve) => {
     const started = () => setImmediate(() => election.ok && resolve(election.value))
     const election = elect(
-      { request: async (request) => environment.serve(request) },
+      { request: async (request) => simulation.serve(request) },
       options,
       { started, stopped: async () => undefined },
       memoryLog(),
@@ -254,15 +254,15 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
 })
 
 test("invalid options are rejected with a message", (t) => {
-  const environment = new LeaseSimulation(1)
+  const simulation = new LeaseSimulation(1)
   const errorOf = (more: Partial<ElectionOptions>) => {
     const options = { ...lease, identity: "a", ...more }
     const made = elect(
-      environment.machine().cluster,
+      simulation.machine().cluster,
       options,
       { started() {}, stopped() {} },
       memoryLog(),
-      environment.machine(),
+      simulation.machine(),
     )
     return made.ok ? undefined : made.error
   }
@@ -302,14 +302,14 @@ for (const [action, answeredWrites] of [
   ["renewal", 2],
 ] as const) {
   test(`after a slow ${action}, the renew deadline counts from the request and not from the response`, async (t) => {
-    const environment = new LeaseSimulation(1)
-    const machine = environment.machine()
+    const simulation = new LeaseSimulation(1)
+    const machine = simulation.machine()
     const writesSentMs: number[] = []
     let stoppedMs = Number.NaN
     const slowThenDown: Machine["cluster"] = {
       async request(request) {
         if (writesSentMs.length === answeredWrites) return err(unreachable("refused"))
-        const response = environment.serve(request)
+        const response = simulation.serve(request)
         if (request.verb === "get") return response
         writesSentMs.push(machine.monotonicMs())
         await new Promise<void>((resolve) => machine.after(3_000, resolve))
@@ -320,7 +320,7 @@ for (const [action, answeredWrites] of [
       stoppedMs = machine.monotonicMs()
     }
     elect(slowThenDown, { ...lease, identity: "a" }, { started: () => undefined, stopped }, memoryLog(), machine)
-    await environment.runUntil(30_000, () => undefined)
+    await simulation.runUntil(30_000, () => undefined)
     t.is(Math.round(stoppedMs - Number(writesSentMs[answeredWrites - 1])), 10_000)
   })
 }

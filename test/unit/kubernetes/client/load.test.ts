@@ -13,7 +13,7 @@ import {
   temporaryDirectory,
 } from "../../../support/kubernetes/client/fake-api.ts"
 
-// Tests run one after the other: they set the environment of the process.
+// The tests run serially, because they set the process's environment.
 delete process.env["KUBECONFIG"]
 delete process.env["KUBERNETES_SERVICE_HOST"]
 const directory = temporaryDirectory()
@@ -99,7 +99,7 @@ test.serial("KUBECONFIG skips missing files, and the first definition wins", asy
   t.like(other, { ok: true, value: { server: "https://10.0.0.1", context: "here" } })
 })
 
-/** As in a Pod of this API server, whose files can be written anew. */
+/** Simulates the environment of a Pod, with service account files that can be rewritten. */
 async function inPod(host: string, port: string, files: Readonly<Record<string, string>>) {
   const root = path.join(directory, `pod-${port}`)
   const account = path.join(root, "var/run/secrets/kubernetes.io/serviceaccount")

@@ -66,6 +66,6 @@ test("the Secret is created despite failures, and a missing Deployment or permis
     if (!made.ok) failures++
     else t.truthy(server.objects.get("v1", "Secret", `m${i}`, ours))
   }
-  // Six attempts each: one in eight hundred fails for good.
+  // With six attempts each, one in 800 fails permanently.
   t.true(failures < 3)
 })

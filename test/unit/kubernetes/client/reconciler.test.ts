@@ -87,7 +87,7 @@ test("a new desired state is written at once, and repeated repairs back off", as
     queue.add("a")
     await pass(1000)
   }
-  // Eight for nothing, then after 0.5 s, 1 s, 2 s … 30 s.
+  // Eight rounds are immediate, and the next ones wait 0.5 s, 1 s, 2 s … 30 s.
   t.true(rounds >= 110 && rounds <= 125, String(rounds))
   const before = rounds
   queue.want("a")
@@ -106,7 +106,7 @@ test("a repair is delayed by at most half a minute, even if a later requeue is s
   queue.want("a")
   for (let i = 0; i < 600; i++) {
     await pass(1000)
-    // The watch shows it once for each of our writes.
+    // The watch delivers one event for each write.
     if (undone < rounds) queue.add("a")
     undone = rounds
   }

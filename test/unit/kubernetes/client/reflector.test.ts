@@ -164,7 +164,7 @@ test("Retry-After of a 429 is respected", async (t) => {
   )
   await waitForWatch()
   t.is(calls[0], "lost: services: slow down")
-  // 20 s, hurried twentyfold. Without the header it would have been 0.25 s, that is 12 ms.
+  // Retry-After is 20 s, accelerated twentyfold. Without the header the delay would be 0.25 s, or 12 ms accelerated.
   t.true(performance.now() - startMs >= 1000)
 })
 
@@ -242,7 +242,7 @@ test("with permission to list but not to watch, the reflector polls without an e
   await until(() => calls.includes("unwatchable: services is forbidden: cannot watch"), "said once")
   api.putUnseen(all, service("b"))
   await until(() => changes().includes("shop/b plain"), "the change")
-  // Allowed after all.
+  // The watch is allowed now.
   await waitForWatch()
   t.deepEqual(
     calls.filter((line) => line.startsWith("lost")),
@@ -266,7 +266,7 @@ test("a watch that a restarting API server briefly forbids is reopened soon", as
     [],
   )
 
-  // The right is taken away while we watch: from then on the list is read again and again.
+  // The permission is revoked during the watch, so the reflector polls from then on.
   for (let i = 0; i < 2; i++) api.intercept(isWatch, forbidden)
   api.endWatches(all, "end")
   await until(() => calls.some((line) => line.startsWith("unwatchable")), "it may not watch any more")

@@ -1,4 +1,4 @@
-// Single conditions in Services, beside the addresses and conditions of others.
+// Tests writing single conditions to Services without affecting addresses or foreign conditions.
 import test from "ava"
 import type { DesiredServiceConditions } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceFacts } from "../../../../config/facts.ts"
@@ -65,7 +65,7 @@ test("conditions are set and changed without affecting addresses or concurrent f
   const since = conditions().find((each) => each["type"] === type)?.["lastTransitionTime"]
   t.regex(String(since), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/)
 
-  // Words alone are no transition; the controller's own write leaves it.
+  // A changed message is not a transition, and the controller's own write keeps the condition.
   const moved: ServiceCondition = { ...split, message: "two others have it" }
   api.desiredServiceConditions(desired({ "default/web": [uid, moved] }))
   await until(() => facts()?.conditions?.[type]?.message === moved.message, "other words")
@@ -76,7 +76,7 @@ test("conditions are set and changed without affecting addresses or concurrent f
   await until(() => facts()?.conditions?.[type]?.status === "False", "the end")
   t.deepEqual(facts()?.conditions, { "troupe.dev/AddressAssigned": kept, [type]: healed })
 
-  // What a set does not name stays, and what is so already is not written.
+  // Conditions that a set omits are kept, and unchanged ones are not written.
   const version = find()?.metadata.resourceVersion
   const { rounds, writes } = api.writeCounts()["services/status"]
   api.desiredServiceConditions(desired({}))

@@ -1,4 +1,4 @@
-// From a speaker to the controller, by an object of the speaker's own.
+// Tests reports from a speaker to the controller, through an object that the speaker owns.
 import test from "ava"
 import type { ServiceReport, ReceivedServiceReport } from "../../../../config/cluster-api.ts"
 import { parseServiceReport } from "../../../../kubernetes/client/service-reports.ts"

@@ -12,7 +12,7 @@ const desired = (
   services: Record<ServiceKey, readonly string[]>,
 ): DesiredServiceStatuses => ({ kind, nodeName, services: new Map(Object.entries(services)) })
 
-/** `shop/web@node-1 eth0,eth1` for each, sorted. */
+/** Formats each object as `shop/web@node-1 eth0,eth1`, sorted. */
 const summarize = (server: EmbeddedApi, kind = "ServiceL2Status") => custom(server, kind).map(describe).sort()
 
 function describe(object: KubeObject): string {
@@ -198,7 +198,7 @@ test("two nodes that both consider themselves the announcer do not flood the API
   two.desiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
   const writes = () => one.writeCounts().servicel2statuses.writes + two.writeCounts().servicel2statuses.writes
   await until(() => one.writeCounts().servicel2statuses.writes >= 12, "a dispute")
-  // Unhindered there are hundreds a second; here the waits are a twentieth of the real ones.
+  // Without backoff there would be hundreds of writes a second. The delays here are a twentieth of the real ones.
   const before = writes()
   await new Promise((resolve) => setTimeout(resolve, 1000))
   t.true(writes() - before < 60, `${writes() - before} writes in a second`)

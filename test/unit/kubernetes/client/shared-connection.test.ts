@@ -1,4 +1,4 @@
-// One connection for all requests to an API server, and what happens when it is gone.
+// All requests to an API server share one connection, which is replaced when it fails.
 import test from "ava"
 import { once } from "node:events"
 import type { Http2ServerResponse } from "node:http2"
@@ -40,7 +40,7 @@ test("watches and requests at the same time share one connection", async (t) => 
   t.true((await Promise.all(Array.from({ length: 100 }, () => list(cluster)))).every(({ ok }) => ok))
   t.is(api.connections, 1)
 
-  // By default a server waits for a confirmation after 64 kB. This answer is longer.
+  // The response exceeds the default HTTP/2 flow control window of 64 kB.
   const text = "x".repeat(3_000_000)
   api.putUnseen("/api/v1/services", { metadata: { name: "large" }, text })
   const large = await list(cluster)
@@ -59,7 +59,7 @@ test("a server that supports only HTTP/1.1 works too", async (t) => {
   const api = await fakeApi({ ...pair, ALPNProtocols: ["http/1.1"] })
   const cluster = await connectTo(api, { ...trusting(pair.cert), time: clock().time })
   for (let i = 0; i < 20; i++) t.true((await list(cluster)).ok)
-  // The first one only asked for HTTP/2.
+  // The first connection only tried to negotiate HTTP/2.
   t.true(api.connections <= 2, `${api.connections} connections`)
   await cluster.close()
   await api.close()
@@ -72,7 +72,7 @@ test("a request that follows a GOAWAY is repeated", async (t) => {
   const opened = await watch(cluster)
   const write = () =>
     cluster.request({ verb: "create", path: "/api/v1/events", resource: "events", body: { metadata: { name: "a" } } })
-  // GOAWAY with the last request before this one, as an API server does that shuts down or has `--goaway-chance`.
+  // Send GOAWAY with the previous request as the last one, like an API server that shuts down or has `--goaway-chance`.
   api.intercept(
     ({ method }) => method === "POST",
     (response) => {
@@ -101,7 +101,7 @@ test("a request that follows a GOAWAY is repeated", async (t) => {
 interface Gate {
   readonly url: string
   readonly connections: number
-  /** Clients connected now. */
+  /** The number of connected clients. */
   readonly open: number
   /** The open connections carry nothing until `resume`. */
   pause(): void
@@ -112,7 +112,7 @@ interface Gate {
   close(): void
 }
 
-/** A network between client and server that can fail. */
+/** Starts a proxy between client and server that can inject network failures. */
 async function gateBefore(api: FakeApi, deadBackends = 0): Promise<Gate> {
   const sockets = new Set<Socket>()
   const clients = new Set<Socket>()
@@ -177,7 +177,7 @@ test("after a connection breaks or goes silent, the next request opens a new one
   t.true((await list(cluster)).ok)
   t.is(gate.connections, 2)
 
-  // Pings every 10 s find out.
+  // Pings every 10 s detect the dead connection.
   const silent = endOf(await watch(cluster))
   gate.silence()
   await pass(51_000)

@@ -101,7 +101,7 @@ const rows: readonly Row[] = [
     { nodeSelectors: [{ matchExpressions: [{ key: "k" }] }] },
     ["spec.nodeSelectors[0].matchExpressions[0].operator", /Required value/],
   ],
-  // Not the schema's business: found when the configuration is read.
+  // The schema does not check this. Compiling the configuration does.
   ["L2Advertisement", "v1beta1", { nodeSelectors: [{ matchExpressions: [{ key: "k", operator: "Is" }] }] }, undefined],
   ["BGPAdvertisement", "v1beta1", undefined, undefined],
   [

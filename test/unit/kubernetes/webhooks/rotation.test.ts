@@ -143,7 +143,7 @@ test("an overwritten CA bundle, Secret or server certificate is repaired", async
 test("the periodic check renews certificates 90 days before they expire", async (t) => {
   const { time, rotate, data } = await start(t)
   let aheadMs = 0
-  // Twelve hours pass in a moment; requests keep their time.
+  // Timers are accelerated so that twelve hours pass quickly. Request timeouts are not.
   const fast = accelerated(20_000)
   const clock = { ...fast, wallMs: () => time.wallMs() + aheadMs }
   const { served } = await rotate(clock)

@@ -53,8 +53,8 @@ const rows: readonly (readonly [name: string, packet: Packet, hex: string])[] = 
 ]
 
 const bytesOf = (hex: string): Uint8Array => Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"))
-/** The bytes of a sound packet with some of them replaced. */
-const bent = (...changes: readonly (readonly [at: number, value: number])[]): Uint8Array => {
+/** Returns a valid packet with some bytes replaced. */
+const withBytes = (...changes: readonly (readonly [at: number, value: number])[]): Uint8Array => {
   const bytes = encode(down)
   for (const [at, value] of changes) bytes[at] = value
   return bytes
@@ -78,18 +78,18 @@ test("every truncation is rejected", (t) => {
 })
 
 const refusals: readonly (readonly [name: string, bytes: Uint8Array, error: DecodeError])[] = [
-  ["version 0", bent([0, 0x00]), { kind: "bad-version", got: 0 }],
-  ["a length below the header", bent([3, 23]), { kind: "bad-length", length: 23, payload: 24 }],
-  ["a length beyond the payload", bent([3, 25]), { kind: "bad-length", length: 25, payload: 24 }],
-  ["authentication without room for it", bent([1, 0x44]), { kind: "bad-length", length: 24, payload: 24 }],
-  ["multiplier 0", bent([2, 0]), { kind: "zero-multiplier" }],
-  ["the multipoint bit", bent([1, 0x41]), { kind: "multipoint" }],
-  ["my discriminator 0", bent([4, 0], [5, 0], [6, 0], [7, 0]), { kind: "zero-discriminator" }],
-  ["Init without your discriminator", bent([1, 0x80]), { kind: "unknown-session", state: "init" }],
-  ["Up without your discriminator", bent([1, 0xc0]), { kind: "unknown-session", state: "up" }],
+  ["version 0", withBytes([0, 0x00]), { kind: "bad-version", got: 0 }],
+  ["a length below the header", withBytes([3, 23]), { kind: "bad-length", length: 23, payload: 24 }],
+  ["a length beyond the payload", withBytes([3, 25]), { kind: "bad-length", length: 25, payload: 24 }],
+  ["authentication without room for it", withBytes([1, 0x44]), { kind: "bad-length", length: 24, payload: 24 }],
+  ["multiplier 0", withBytes([2, 0]), { kind: "zero-multiplier" }],
+  ["the multipoint bit", withBytes([1, 0x41]), { kind: "multipoint" }],
+  ["my discriminator 0", withBytes([4, 0], [5, 0], [6, 0], [7, 0]), { kind: "zero-discriminator" }],
+  ["Init without your discriminator", withBytes([1, 0x80]), { kind: "unknown-session", state: "init" }],
+  ["Up without your discriminator", withBytes([1, 0xc0]), { kind: "unknown-session", state: "up" }],
   [
     "an authentication section",
-    Uint8Array.from([...bent([1, 0x44], [3, 32]), 1, 8, 1, 0x70, 0x61, 0x73, 0x73, 0x77]),
+    Uint8Array.from([...withBytes([1, 0x44], [3, 32]), 1, 8, 1, 0x70, 0x61, 0x73, 0x73, 0x77]),
     { kind: "authenticated" },
   ],
 ]

@@ -6,7 +6,7 @@ import type { Session, Settings } from "../../../../protocols/bfd/state.ts"
 import { detectionTimeUs } from "../../../../protocols/bfd/timing.ts"
 
 const settings: Settings = { desiredMinTxUs: 50_000, requiredMinRxUs: 60_000, detectMultiplier: 3, passive: false }
-/** The jitter takes nothing away, but for a rounding. */
+/** With this random value, the jitter is zero except for rounding. */
 const full = 2 ** 32 - 1
 const ours = 11
 const theirs = 22
@@ -29,7 +29,7 @@ const packet = (state: State, more: Partial<Packet> = {}): Packet => ({
 const receive = (state: State, more: Partial<Packet> = {}): Event => ({ kind: "received", packet: packet(state, more) })
 const expire = (timer: "transmit" | "detect" | "echo" | "echo-detect"): Event => ({ kind: "timer", timer })
 
-/** Effects in one line each, as a person would read them. */
+/** Formats an effect as one readable line. */
 function brief(effect: Effect): string {
   switch (effect.kind) {
     case "send": {
@@ -48,7 +48,7 @@ function brief(effect: Effect): string {
   }
 }
 
-/** Plays the events and gives the state after the last of them with what that one led to. */
+/** Applies the events, and returns the final state with the effects of the last event. */
 function run(from: Session, ...events: readonly Event[]): { session: Session; did: string[] } {
   let session = from
   let did: string[] = []
@@ -63,7 +63,7 @@ function run(from: Session, ...events: readonly Event[]): { session: Session; di
 const enable: Event = { kind: "enable" }
 const started = (more: Partial<Settings> = {}): Session =>
   run(newSession({ ...settings, ...more }, ours), enable).session
-/** Up, and the Poll Sequence that follows is over. */
+/** Returns a session that is Up and has finished its Poll Sequence. */
 const up = (more: Partial<Settings> = {}, peer: Partial<Packet> = {}): Session =>
   run(started(more), receive("down", peer), receive("up", peer), receive("up", { final: true, ...peer })).session
 

@@ -19,7 +19,7 @@ for (const golden of [...metallb, ...recorded]) {
     const whole = hex(golden.hex)
     for (let length = 0; length < whole.length; length++) {
       t.false(decode(whole.subarray(0, length), context).ok, `${length} octets`)
-      // Nor with a length field that agrees: then the fields inside must notice, or it is a shorter valid message.
+      // With a matching length field, the inner fields must detect the truncation, unless it is a shorter valid message.
       const cut = whole.slice(0, length)
       if (length < 19) continue
       cut[16] = length >> 8
@@ -38,7 +38,7 @@ for (const { name, message, hex: bytes } of captured) {
     const whole = hex("ff".repeat(16) + bytes)
     const want = message.kind === "update" ? { ...message, faults: [] } : message
     t.deepEqual(decode(whole, { fourOctet: true }), { ok: true, value: want })
-    // Written by us it is the same message, if not the same octets.
+    // Re-encoding gives the same message, though not always the same octets.
     t.deepEqual(decode(encode(message, { fourOctet: true }), { fourOctet: true }), { ok: true, value: want })
   })
 }

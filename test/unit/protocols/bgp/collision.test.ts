@@ -32,7 +32,7 @@ for (const state of states)
 for (const [ours, theirs, peerASN, want] of [
   ["10.0.0.2", "10.0.0.1", 64513, "first"],
   ["10.0.0.1", "10.0.0.2", 64513, "second"],
-  // As numbers, not as text.
+  // Identifiers are compared as numbers, not as text.
   ["9.0.0.1", "10.0.0.1", 64513, "second"],
   ["192.0.2.1", "200.0.0.1", 64513, "second"],
   // RFC 6286 §2.3.

@@ -11,7 +11,7 @@ import type { Ip } from "../../../../protocols/ip.ts"
 import { captured, hex, metallb, recorded, toHex } from "./goldens.ts"
 import { Mutations } from "./mutations.ts"
 
-/** Total: whatever comes, a value that can be used or a described NOTIFICATION that can itself be sent. */
+/** Any input must decode to a usable value, or to a described NOTIFICATION that can itself be encoded. */
 function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
   const decoded = decode(bytes, { fourOctet })
   if (decoded.ok) return usable(decoded.value)
@@ -22,7 +22,7 @@ function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
 
 const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "192.0.2.1" as Ip } as const
 
-/** What is done with it does not throw either, and what people see is printable. */
+/** Processing the message must not throw, and its user-visible text must be printable. */
 function usable(message: ReceivedMessage): boolean {
   switch (message.kind) {
     case "open": {
@@ -78,7 +78,7 @@ const goldens = [
 const opens = goldens.filter((message) => message[18] === 1)
 const keepalives = [framed(4, new Uint8Array(0))]
 
-/** `TROUPE_FUZZ_RUNS=5000000 npm test -- test/unit/protocols/bgp/fuzz.test.ts` by night; the seed of a failure finds it again. */
+/** For a long run: `TROUPE_FUZZ_RUNS=5000000 npm test -- test/unit/protocols/bgp/fuzz.test.ts`. A failure's seed reproduces it. */
 const runs = Number(process.env["TROUPE_FUZZ_RUNS"] ?? 200_000)
 const seed = Number(process.env["TROUPE_FUZZ_SEED"] ?? Date.now() % 2 ** 32)
 
@@ -110,7 +110,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
     retry: { firstMs: 1, maxMs: 1 },
   })
   let rest: Uint8Array = new Uint8Array(0)
-  // What comes after the end of a connection is heard by nobody.
+  // Bytes after the end of a connection are discarded.
   const connection = { open: false }
   let maxBuffered = 0
   const states = new Set<string>()
@@ -125,7 +125,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
     if (session.state === "connect" || session.state === "active")
       feed({ kind: "tcp-opened", local: "192.0.2.1" as Ip })
     if (session.state === "idle") feed({ kind: "retry-timer" })
-    // Often something good, so that the later states are reached.
+    // Often send a valid message, so that the later states are reached.
     const good = session.state === "open-sent" ? opens : session.state === "open-confirm" ? keepalives : goldens
     const chosen = mutations.below(100) < 50 ? good[mutations.below(good.length)] : undefined
     const message = chosen ?? mutations.next()

@@ -29,9 +29,7 @@ const update = (parts: Partial<Update>): Update => ({
   ...parts,
 })
 
-/**
- * What MetalLB's native speaker puts on the wire; ours must be the same bytes. They hold both ways: encoded and decoded.
- */
+/** The bytes that MetalLB's native speaker sends. Troupe must encode and decode the same bytes. */
 export const metallb: readonly Golden[] = [
   {
     name: "OPEN of AS 64512",
@@ -237,7 +235,7 @@ export const recorded: readonly Golden[] = [
   },
 ]
 
-/** The same BIRD towards a peer without 4-octet AS numbers: AS_TRANS in AS_PATH, the truth in AS4_PATH. One way only. */
+/** The same BIRD towards a peer without 4-octet AS numbers: AS_TRANS in AS_PATH, and the real number in AS4_PATH. Decoded only. */
 export const birdOld = {
   hex: `${marker}003b020000001b4001010040020402015ba0400304c0000202c011060201fa56ea0100090a8020cb007107`,
   asPath: [{ type: "sequence", asns: [4200000001] }],
@@ -250,8 +248,8 @@ const fromBird = {
 const ipv6Routes = [prefix("2001:db8:7::/48"), prefix("2001:db8:8::1/128")]
 
 /**
- * BIRD 2.0.12 over IPv6, to a peer that offers all that we offer; static routes with communities. Bodies with the octets
- * of their length and type. Its MP_REACH_NLRI always has the long form of the length, so they are read, not written.
+ * BIRD 2.0.12 over IPv6, sending static routes with communities to a peer with all of Troupe's capabilities. Each body
+ * includes its length and type octets. BIRD always uses the extended length for MP_REACH_NLRI, so these are only decoded.
  */
 export const captured: readonly { readonly name: string; readonly message: Message; readonly hex: string }[] = [
   {

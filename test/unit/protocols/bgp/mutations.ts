@@ -1,4 +1,4 @@
-/** Random bytes that are nearly right: what finds more faults than noise does. All from one seed. */
+/** Generates seeded mutations of valid messages, which find more bugs than random bytes. */
 export class Mutations {
   #state: number
   readonly #seeds: readonly Uint8Array[]
@@ -22,11 +22,11 @@ export class Mutations {
     return this.#seeds[this.below(this.#seeds.length)] ?? new Uint8Array(19)
   }
 
-  /** One message, a few mutations away from a good one. */
+  /** Returns a message that is a few mutations away from a valid one. */
   next(): Uint8Array {
     let bytes: Uint8Array = this.#seed().slice()
     for (let left = 1 + this.below(4); left > 0; left--) bytes = this.#mutated(bytes)
-    // Mostly with a header that lets the body be read.
+    // Usually repair the header, so that the body is decoded.
     if (this.below(8) > 0 && bytes.length >= 19) {
       bytes.fill(0xff, 0, 16)
       bytes[16] = bytes.length >> 8
@@ -43,7 +43,7 @@ export class Mutations {
       case 1:
         return this.#with(bytes, at, (bytes[at] ?? 0) ^ (1 << this.below(8)))
       case 2:
-        // Numbers that lengths like to be.
+        // Typical boundary values of length fields.
         return this.#with(bytes, at, [0, 1, 0x7f, 0x80, 0xff][this.below(5)] ?? 0)
       case 3:
         return bytes.slice(0, at)
@@ -64,7 +64,7 @@ export class Mutations {
   }
 }
 
-/** At most what a message can be. */
+/** Concatenates the parts, up to the maximum message size. */
 function joined(...parts: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(parts).subarray(0, 65_535))
 }

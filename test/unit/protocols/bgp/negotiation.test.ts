@@ -14,7 +14,7 @@ const everything: CapabilityOffer = {
   gracefulRestart: { seconds: 120, restarting: false },
 }
 
-/** What comes of two offers, over the wire. */
+/** Negotiates two offers through encoded OPENs. */
 function agreed(ours: CapabilityOffer, theirs: CapabilityOffer): NegotiatedParameters {
   const context = { fourOctet: true }
   const decoded = decode(encode(buildOpen(64513, 90, ip("192.0.2.2"), theirs), context), context)

@@ -54,7 +54,7 @@ for (const [text, bytes] of [
   ["2001:db8::7/128", "8020010db8000000000000000000000007"],
   ["::1/128", "8000000000000000000000000000000001"],
   ["1:2:3:4:5:6:7:8/128", "8000010002000300040005000600070008"],
-  // Elsewhere that is the IPv4 address; as a prefix it stays what it is.
+  // Elsewhere this is normalized to the IPv4 address. As a prefix it stays IPv6.
   ["::ffff:192.0.2.1/128", "8000000000000000000000ffffc0000201"],
 ] as const) {
   test(`IPv6: ${text}`, (t) => {

@@ -29,7 +29,7 @@ const route = (prefix: string, localPref = 0, communities: readonly string[] = [
   prefixes: [prefix],
 })
 
-/** What is said for these routes when the peer has that; and what the peer has after it. */
+/** Returns the UPDATEs for these routes given the peer's routes in `sent`, and updates `sent`. */
 function send(routes: readonly OutGroup[], sent: Map<string, string>, context: RouteContext): string[] {
   const summary: string[] = []
   for (const update of buildUpdates(diffRibOut(routes, sent, context), context)) {
@@ -143,7 +143,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
       const prefixes = hosts.map((host) => (host % 5 === 0 ? `2001:db8::${host}/128` : `10.0.0.${host}/32`))
       return { localPref: 0, communities, prefixes: host9(hosts) ? prefixes : prefixes.sort() }
     })
-  // Now and then not in order.
+  // Sometimes leave them unsorted.
   const host9 = (hosts: readonly number[]): boolean => hosts[0] === 9
   const someSet = fc.tuple(someGroup(["1:1"]), someGroup(["1:2"]), someGroup([]))
   let quick = 0
@@ -189,7 +189,7 @@ test("the single-group fast path matches the table for unsorted, duplicate and e
       const sent = new Map(before.map((host) => [`10.0.0.${host}/32`, host % 2 === 0 ? "1 1:1" : "another"]))
       const one = group(after, sort)
       const quick = diffRibOut([one], sent, ebgp)
-      // A second group, although empty, is what takes the quick way from it.
+      // A second group, even an empty one, disables the fast path.
       const table = diffRibOut([one, { localPref: 2, communities: [], prefixes: [] }], sent, ebgp)
       const plain = ({ announce, withdraw, refused, wanted }: RibDiff) => ({ announce, withdraw, refused, wanted })
       t.deepEqual(plain(quick), plain(table))

@@ -22,13 +22,13 @@ const config: SessionConfig = {
   holdSeconds: 90,
   retry: { firstMs: 1000, maxMs: 120_000 },
 }
-/** The jitter takes nothing away. */
+/** With this random value, the jitter is zero. */
 const full = 2 ** 32 - 1
 const peerOpen = buildOpen(64513, 30, ip("192.0.2.2"))
 const opened: Event = { kind: "tcp-opened", local: ip("192.0.2.1") }
 const admin = notification(6, 2)
 
-/** Effects in one line each, as a person would read them. */
+/** Formats an effect as one readable line. */
 function brief(effect: Effect): string {
   switch (effect.kind) {
     case "send":
@@ -66,7 +66,7 @@ const upTo: Readonly<Record<State, readonly Event[]>> = {
 const inState = (state: State): Session => run(upTo[state])[0]
 const bad = protocolError(3, 10, "prefix length 99 is longer than 32")
 
-/** RFC 4271 §8.2.2, row by row: state, event, what comes of it. Cells not named here do nothing (see the test below). */
+/** The rows of RFC 4271 §8.2.2: state, event, next state and effects. Other combinations have no effect (see the test below). */
 const cells: readonly [state: State, event: Event, next: State, effects: string[]][] = [
   ["idle", { kind: "start" }, "connect", ["connect", "connect"]],
   [
@@ -474,7 +474,7 @@ test("for any events, there is at most one connection, none leaks, and the sessi
         let connections = 0
         let retry = false
         for (const event of events) {
-          // A connection can open only where one was asked for, and a closed one is gone.
+          // A connection can open only after it was requested, and cannot be used after it closed.
           if (event.kind === "tcp-opened" && session.state !== "connect") continue
           if (event.kind === "tcp-closed" && connections === 0) continue
           if (event.kind === "retry-timer") {

@@ -3,7 +3,7 @@ import { decode } from "../../../../protocols/bgp/packet.ts"
 import { routesIn } from "../../../../protocols/bgp/update.ts"
 import { hex } from "./goldens.ts"
 
-/** Attributes and NLRI as hex; lengths are put around them. */
+/** Builds an UPDATE from attributes and NLRI in hex, and adds the lengths. */
 function updateBytes(attributes: string, nlri: string, withdrawn = ""): Uint8Array {
   const parts = [hex(withdrawn), hex(attributes), hex(nlri)].map((part) => Buffer.from(part)) as [
     Buffer,
@@ -21,8 +21,8 @@ const nextHop = "400304 c0000201"
 const good = `${origin} ${path} ${nextHop}`
 const route = "20 c6336407"
 
-/** RFC 7606: what a fault means for the routes of its UPDATE. */
-const lenient: readonly [name: string, attributes: string, treatment: "discard" | "withdraw", code: number][] = [
+/** RFC 7606: the effect of each error on the routes of its UPDATE. */
+const nonFatal: readonly [name: string, attributes: string, treatment: "discard" | "withdraw", code: number][] = [
   ["§7.1 ORIGIN of two octets", `4001020000 ${path} ${nextHop}`, "withdraw", 1],
   ["§7.1 ORIGIN with an unknown value", `40010103 ${path} ${nextHop}`, "withdraw", 1],
   ["§7.2 AS_PATH with an unknown segment type", `${origin} 400206 0901 0000fc00 ${nextHop}`, "withdraw", 2],
@@ -45,7 +45,7 @@ const lenient: readonly [name: string, attributes: string, treatment: "discard" 
   ["§4 attribute that runs past the end", `${good} c00810 fde80001`, "withdraw", 8],
   ["§4 octets left over", `${good} c0`, "withdraw", 0],
 ]
-for (const [name, attributes, treatment, code] of lenient) {
+for (const [name, attributes, treatment, code] of nonFatal) {
   test(`RFC 7606 ${name}: ${treatment}`, (t) => {
     const decoded = decode(updateBytes(attributes, route), { fourOctet: true })
     t.true(decoded.ok && decoded.value.kind === "update")

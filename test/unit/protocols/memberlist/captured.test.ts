@@ -94,7 +94,7 @@ test("a frame above 20 MiB is rejected before it arrives", (t) => {
   t.is(result?.ok === false ? result.error.kind : "", "too-long")
 })
 
-/** Each is a beginning that never ends, and a piece that goes on with it. */
+/** Each case has the start of an endless message, and a chunk that continues it. */
 const endless = {
   "a compressed message whose bytes are an array of numbers": ["0982a4416c676f00a3427566dd00010000", "01"],
   "a compressed message with an unknown field of nested arrays": ["0982a4416c676f00a1ff", "91"],

@@ -35,7 +35,7 @@ test("other message types and damaged advertisements are rejected with a reason"
 })
 
 test("without the link-layer option, the frame's source MAC is used", (t) => {
-  // The kernel's answer, its option turned into one of another kind; the checksum put right.
+  // The kernel's advertisement with a different option type and a corrected checksum.
   const frame = bytes(captured.advertisement)
   frame[78] = 0x0e
   frame[56] = 0x10

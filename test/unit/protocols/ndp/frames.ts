@@ -1,7 +1,4 @@
-/**
- * Seen on a veth pair between two Linux 6.18 hosts, 02:00:00:00:00:0a (fd00:9::1) and …:0b (fd00:9::2), with
- * `tcpdump -xx`.
- */
+/** Captured with `tcpdump -xx` on a veth pair between two Linux 6.18 hosts, 02:00:00:00:00:0a (fd00:9::1) and …:0b (fd00:9::2). */
 export const captured = {
   /** The kernel, before it takes fd00:9::1; with a nonce option (RFC 7527). */
   duplicateDetection: `3333 ff00 0001 0200 0000 000a 86dd 6000 0000 0020 3aff 0000 0000 0000 0000 0000
@@ -19,7 +16,7 @@ export const captured = {
   advertisement: `0200 0000 000a 0200 0000 000b 86dd 6000 0000 0020 3aff fd00 0009 0000 0000 0000
     0000 0000 0002 fd00 0009 0000 0000 0000 0000 0000 0001 8800 1c76 6000 0000 fd00
     0009 0000 0000 0000 0000 0000 0002 0201 0200 0000 000b`,
-  /** The kernel asks a neighbour whether it is still there (RFC 4861 §7.3). */
+  /** The kernel's neighbour unreachability probe (RFC 4861 §7.3). */
   unreachabilityProbe: `0200 0000 000a 0200 0000 000b 86dd 6000 0000 0020 3aff fe80 0000 0000 0000 0000
     00ff fe00 000b fd00 0009 0000 0000 0000 0000 0000 0001 8700 7df7 0000 0000 fd00
     0009 0000 0000 0000 0000 0000 0001 0101 0200 0000 000b`,

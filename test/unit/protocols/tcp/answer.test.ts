@@ -77,7 +77,7 @@ test("arbitrary bytes never throw, and a truncated frame is an error", (t) => {
     t.false(decodeProbeResponse(whole.subarray(0, length)).ok, `${length} bytes`)
 })
 
-/** What a router sends back: RFC 792, RFC 4443 §3.1. */
+/** Builds a router's ICMP error (RFC 792, RFC 4443 §3.1). */
 function icmp(by: Ip, type: number, code: number, about: TcpSegment): Uint8Array {
   const six = by.includes(":")
   const original = segmentFrame(them, us, about).subarray(14, 14 + (six ? 40 : 20) + 8)

@@ -4,7 +4,7 @@ import { serveThread } from "../../../../supervision/thread.ts"
 import type { ThreadStartData } from "../../../../supervision/thread-host.ts"
 import { workerData } from "node:worker_threads"
 
-/** Says when it begins to load native code. */
+/** Signals when it starts to load native code. */
 const { loading } = (workerData as ThreadStartData).config as { readonly loading: SharedArrayBuffer }
 Atomics.store(new Int32Array(loading), 0, 1)
 await import("../../../../io/system-calls.ts")

@@ -8,7 +8,7 @@ export type SleeperMessage =
   | { readonly kind: "after"; readonly ms: number; readonly replyTo: ActorRef<number> }
   | { readonly kind: "throw" }
 
-/** Spends its time inside a system call, as the packet thread does: Node's own timers are late here. */
+/** Blocks in a system call like the layer 2 thread, so Node's own timers are late here. */
 const sleeper: Actor<undefined, undefined, SleeperMessage> = {
   kind: "sleeper",
   start: () => undefined,

@@ -1,7 +1,7 @@
 import test from "ava"
 import type { ServiceModel } from "../../../../ui/model/view-model.ts"
 
-// As much of a browser as the modules of the page look for when they are loaded.
+// Stubs the browser globals that the page's modules use when they load.
 const place = { hash: "" }
 Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => null } })
 const { sizeText } = await import("../../../../ui/web/page/pools.ts")

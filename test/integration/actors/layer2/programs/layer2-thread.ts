@@ -1,4 +1,4 @@
-// The packet thread, wired as the speaker wires it.
+// The layer 2 thread, wired as in the speaker.
 import { type Layer2Config, type Layer2Message, layer2Actor } from "../../../../../actors/layer2/layer2.ts"
 import type { Layer2State } from "../../../../../actors/layer2/state.ts"
 import { packetPort } from "../../../../../io/packet-port.ts"

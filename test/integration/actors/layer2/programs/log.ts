@@ -1,7 +1,7 @@
 import { writeSync } from "node:fs"
 import type { Log } from "../../../../../supervision/actor.ts"
 
-/** One JSON line on standard output, written at once: a worker's stream would wait for the main thread. */
+/** Writes one JSON line to standard output synchronously, because a worker's stream would wait for the main thread. */
 export const print = (line: Readonly<Record<string, unknown>>): void => {
   writeSync(1, `${JSON.stringify(line)}\n`)
 }

@@ -1,5 +1,5 @@
-// A speaker's layer 2 part, as the speaker has it: a parent that holds the table and tells it again after a restart.
-// Driven by JSON lines; logs, reports and answers are JSON lines.
+// Runs a speaker's layer 2 thread below a parent that holds the table and resends it after a restart. Commands, logs, reports
+// and replies are JSON lines.
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { Layer2Command, Layer2Report } from "../../../../../actors/layer2/messages.ts"
@@ -60,7 +60,7 @@ const speaker: Actor<ThreadEntry<Layer2Command>, SpeakerState, SpeakerMessage> =
   },
 }
 
-/** The argument: more of the thread's configuration, as JSON. */
+/** The argument has additional thread configuration as JSON. */
 const more = JSON.parse(process.argv[2] ?? "{}") as Partial<ThreadConfig>
 const config: ThreadConfig = { excludeInterfaces: "^(lo|skip.*)$", descriptors: descriptorTable(), ...more }
 const entry: ThreadEntry<Layer2Command> = {

@@ -1,5 +1,5 @@
-// A speaker with its BGP and BFD threads as the daemon has them, and one Service to announce to the one peer that each
-// line names. Prints how both sessions stand, whenever that has changed.
+// Runs a speaker with the daemon's BGP and BFD threads and one Service. Each input line configures its single peer. It prints
+// the state of both sessions on every change.
 import { createInterface } from "node:readline"
 import type { SpeakerStatus } from "../../../../../actors/announcer/messages.ts"
 import type { Layer2Command } from "../../../../../actors/layer2/messages.ts"
@@ -26,10 +26,10 @@ export interface SessionStates {
   readonly sinceMs: number | undefined
   readonly lastError: string | undefined
   readonly bfd: string | undefined
-  /** Whom BFD watches, over several hops or one, and how often. */
+  /** BFD's peer address, whether it is multihop, and its interval. */
   readonly watches: string | undefined
   readonly losses: number | undefined
-  /** Enough packets were heard that the thread's code is compiled. */
+  /** True once enough packets were received for the thread's code to be compiled. */
   readonly settled: boolean
 }
 
