@@ -116,7 +116,7 @@ async function live(percent: number): Promise<number> {
         }
     },
   })
-  api.onService = () => undefined // a check of the tests that looks at all Services
+  api.onService = () => undefined // Disables a test-only check that scans all Services.
   await until(async () => (await metrics()).ready, 300_000)
   const each: number[] = []
   for (let round = 0; round <= rounds; round++) {

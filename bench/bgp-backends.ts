@@ -139,7 +139,7 @@ else {
   const rows: (readonly string[])[] = []
   for (const backendName of only) rows.push(await measureApart(backendName as keyof typeof backends))
   console.log(`${rounds} rounds, ${describeMachine()}\n`)
-  printTable(["who speaks BGP", `first ${services}, ms`, "one more, ms", "one less, ms", "fewest routes"], rows)
+  printTable(["BGP backend", `first ${services}, ms`, "one more, ms", "one less, ms", "fewest routes"], rows)
   const { configuration } = buildFrrConfiguration([routerPeer(others)])
   const kib = (content: string) => (content.length / 1024).toFixed(1)
   console.log(`

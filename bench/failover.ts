@@ -159,7 +159,7 @@ async function quiet(nodes: number, minutes: number): Promise<void> {
     const { sent, missed } = await probes(lab)
     console.log(
       `${nodes} nodes, ${minutes} minutes, both cores loaded, ${pauses} pauses of 300 ms: ` +
-        `${taken.length} take-overs, ${prober.changes.length - before.changes} changes of who answers; ` +
+        `${taken.length} take-overs, ${prober.changes.length - before.changes} changes of the answering node; ` +
         `${sent - probesBefore.sent} probes, ${missed - probesBefore.missed} missed; load ${os.loadavg()[0]?.toFixed(1)}`,
     )
     if (lossy !== undefined) {
@@ -174,7 +174,7 @@ await preflight()
 if (values["quiet-minutes"] > 0) {
   for (const nodes of values.nodes) await quiet(nodes, values["quiet-minutes"])
 } else {
-  console.log("milliseconds until somebody else answers ARP; a client asks every 10 ms")
+  console.log("milliseconds until another node answers ARP; a client sends a request every 10 ms")
   console.log(`${"".padEnd(44)}${["p50", "p95", "max", "runs"].map((cell) => cell.padStart(8)).join("")}`)
   const faults = values.faults as readonly Fault[]
   const descriptions = { kill: "kill -9 of the speaker", link: "its link goes down", stop: "SIGSTOP of the speaker" }

@@ -1,6 +1,6 @@
-// Asks by ARP for 192.0.2.100 … 192.0.2.199, or for the addresses given, separated by commas. One line of JSON.
-// prober INTERFACE latency COUNT PAUSE_US [ADDRESSES]: one request at a time; the time of every reply in microseconds.
-// prober INTERFACE rate SECONDS WINDOW [ADDRESSES]: as many as come, that many under way at once.
+// Sends ARP requests for 192.0.2.100 … 192.0.2.199, or for the comma-separated ADDRESSES. Prints one line of JSON.
+// prober INTERFACE latency COUNT PAUSE_US [ADDRESSES]: sends one request at a time, and prints each latency in microseconds.
+// prober INTERFACE rate SECONDS WINDOW [ADDRESSES]: measures the throughput with WINDOW requests in flight.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <linux/filter.h>
@@ -38,7 +38,7 @@ static void ask(in_addr_t target) {
   if (send(fd, frame, sizeof frame, 0) < 0) fail("send");
 }
 
-// The address that was answered for, or 0 when nothing came in time.
+// Returns the address in the reply, or 0 after a timeout.
 static in_addr_t answer(double until) {
   uint8_t in[2048];
   for (;;) {

@@ -1,5 +1,5 @@
-// The yardstick: the least that a program can do to answer ARP requests for 192.0.2.100 … 192.0.2.199 on one interface.
-// Usage: responder INTERFACE. Says "ready" and runs until it is killed.
+// The baseline: a minimal program that answers ARP requests for 192.0.2.100 … 192.0.2.199 on one interface.
+// Usage: responder INTERFACE. Prints "ready" and runs until it is killed.
 #include <arpa/inet.h>
 #include <linux/filter.h>
 #include <linux/if_packet.h>

@@ -1,6 +1,6 @@
-// Loses a share of the heartbeat, ARP and NDP frames that reach an interface, at random, before any socket and the
-// kernel itself see them: an XDP program, for kernels without netem. Usage: lossy INTERFACE PERCENT. Says "ready", runs
-// until its input ends, and then says how many frames of that kind it saw and how many it lost.
+// Randomly drops heartbeat, ARP and NDP frames at an interface, before sockets or the kernel's stack see them. It uses
+// XDP, for kernels without netem. Usage: lossy INTERFACE PERCENT. Prints "ready", runs until standard input ends, and
+// then prints the numbers of matching and of dropped frames.
 #include <errno.h>
 #include <linux/bpf.h>
 #include <linux/if_link.h>

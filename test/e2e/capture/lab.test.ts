@@ -24,7 +24,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     const file = `${lab.layout.directory}/${name}.pcapng`
     const running = troupe(["capture", name, "--lab", lab.layout.name, "-w", file])
     // Gossip is continuous, so packets soon follow the file header.
-    await until("the capture to begin", 60_000, async () => fs.existsSync(file) && fs.statSync(file).size > 28)
+    await until("the capture to start", 60_000, async () => fs.existsSync(file) && fs.statSync(file).size > 28)
     await act()
     await until(`what concerns ${name}`, 30_000, async () => isThere(file))
     running.child.kill("SIGINT")
@@ -51,7 +51,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
   t.deepEqual([...new Set(packets.map(({ from }) => from))].sort(), nodes, "an interface for each node")
   const exchange = packets.filter(({ arp, from }) => arp !== "" && from === `${leader} eth0`).map(({ arp }) => arp)
   t.true(exchange.includes(`1 ${ip}`) && exchange.includes(`2 ${ip}`), `request and reply: ${exchange.join(", ")}`)
-  t.is(read(file, "tcp port 80"), "", "what clients say is nobody's business")
+  t.is(read(file, "tcp port 80"), "", "client traffic is not captured")
 
   if (lab.hasRouter)
     await capture(

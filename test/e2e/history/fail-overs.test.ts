@@ -42,7 +42,7 @@ live("the history records the node and time of three fail-overs, and survives ki
 })
 
 async function waitForSteadyState(lab: Lab): Promise<void> {
-  await until("all speakers to hear each other", 60_000, async () => {
+  await until("all speakers to join the ring", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
       if (status?.liveness !== "on" || status.speakers !== lab.layout.nodes.length) return undefined

@@ -21,7 +21,7 @@ let prober: Prober
 let leader: string
 
 async function waitForSteadyState(): Promise<void> {
-  await until("all speakers to hear each other", 60_000, async () => {
+  await until("all speakers to join the ring", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
       if (status?.liveness !== "on" || status.speakers !== lab.layout.nodes.length) return undefined

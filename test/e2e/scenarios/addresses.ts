@@ -9,7 +9,7 @@ const port = (number: number, protocol = "TCP") => ({
 
 export const addressScenarios: readonly Scenario[] = [
   {
-    name: "a Service gets the lowest address, and says from where",
+    name: "a Service gets the lowest address, and names its pool",
     async run(t, { apply, gets, waitForCondition, event, ok }) {
       await apply(pool("web", ["192.0.2.8-192.0.2.20"]), service("first"), service("second"))
       await gets("first", ["192.0.2.8"])
@@ -25,7 +25,7 @@ export const addressScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "pools by priority, then those without in the order of their names; one without autoAssign never",
+    name: "pools are used by priority, then by name, and never without autoAssign",
     async run(t, { apply, gets }) {
       const first = (name: string, address: string, priority: number) =>
         pool(name, [`${address}/32`], { serviceAllocation: { priority, namespaces: ["troupe-apps"] } })
@@ -47,7 +47,7 @@ export const addressScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "a pool for a namespace, for labelled namespaces, for labelled Services",
+    name: "a pool can be restricted to a namespace, to labelled namespaces or to labelled Services",
     async run(t, { apply, gets, waitForFailure, event, ok }) {
       const teams = { key: "team", operator: "In", values: ["green", "blue"] }
       const only = (name: string, address: string, serviceAllocation: object) =>
@@ -76,7 +76,7 @@ export const addressScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "an address asked for: by the annotation, the old annotation, the field of the Service",
+    name: "an address can be requested by annotation, by the legacy annotation or by spec.loadBalancerIP",
     async run(t, { apply, gets, waitForCondition, event, waitForFailure }) {
       await apply(
         pool("p", ["192.0.2.0/29"], manual),
@@ -118,7 +118,7 @@ export const addressScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "a pool asked for",
+    name: "a pool can be requested",
     async run(t, { apply, gets, waitForCondition, event }) {
       await apply(
         pool("auto", ["192.0.2.0/29"]),
@@ -190,7 +190,7 @@ export const addressScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "addresses that old clients cannot use are left out on request",
+    name: "avoidBuggyIPs skips .0 and .255",
     async run(t, { apply, gets }) {
       await apply(pool("p", ["192.0.2.255/32", "198.51.100.0/31"], { avoidBuggyIPs: true }), service("web"))
       await gets("web", ["198.51.100.1"])
@@ -206,7 +206,7 @@ export const addressScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "Services of another class are another's",
+    name: "Services of another class are left to its controller",
     async run(t, cluster) {
       const { apply, gets, see } = cluster
       // Two controllers do not see each other's assignments, so each class has its own pool.

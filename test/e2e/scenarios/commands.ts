@@ -7,7 +7,7 @@ const manual = { autoAssign: false }
 
 export const commandScenarios: readonly Scenario[] = [
   {
-    name: "what `troupe plan` says is what happens after the apply",
+    name: "`troupe plan` predicts the result of an apply",
     async run(t, cluster) {
       const { apply, ok, gets, waitForFailure, troupe } = cluster
       await apply(
@@ -51,7 +51,7 @@ export const commandScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "`troupe config check` reads the cluster, and says all that is wrong with it",
+    name: "`troupe config check` reads the cluster, and reports all errors",
     async run(t, { apply, troupe }) {
       await apply(pool("p", ["192.0.2.0/24"]))
       const good = await troupe("config", "check")
@@ -73,7 +73,7 @@ export const commandScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "`troupe explain service` gives the reasons that the Service has",
+    name: "`troupe explain service` gives the same reasons as the Service",
     async run(t, { apply, gets, waitForFailure, troupe }) {
       await apply(pool("full", ["192.0.2.1/32"]), pool("manual", ["192.0.2.2/32"], manual), service("served"))
       await gets("served", ["192.0.2.1"])

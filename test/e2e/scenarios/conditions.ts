@@ -14,7 +14,7 @@ const assigned = "troupe.dev/AddressAssigned"
 
 export const conditionScenarios: readonly Scenario[] = [
   {
-    name: "a speaker reports a split brain, by its role, and the controller says it in the Service; the speaker may not",
+    name: "a speaker's role allows it to report a split brain, and only the controller may set the Service's condition",
     async run(t, cluster) {
       const { apply, gets, read, ok } = cluster
       const connection = await loadCluster({ kubeconfig: await cluster.kubeconfigOf("speaker") })

@@ -8,7 +8,7 @@ const lease = `/apis/coordination.k8s.io/v1/namespaces/${installNamespace}/lease
 
 export const electionScenarios: readonly Scenario[] = [
   {
-    name: "the leader is killed: the standby takes over, and nobody's address changes",
+    name: "the standby takes over from a killed leader, and no address changes",
     async run(t, cluster) {
       const { apply, gets, seeAll, read } = cluster
       const holder = async () => textOf(objectAt(await read(lease), "spec")["holderIdentity"])
@@ -16,7 +16,7 @@ export const electionScenarios: readonly Scenario[] = [
         /^troupe_leader (\d)$/m.exec((await cluster.daemons.controller.debugGet("/metrics")) ?? "")?.[1]
       const names = Array.from({ length: 12 }, (_, i) => `s${i}`)
       await apply(pool("p", ["192.0.2.0/26"]), ...names.map((name) => service(name)))
-      await until("an address for everybody", timeoutMs, async () =>
+      await until("an address for every Service", timeoutMs, async () =>
         [...(await seeAll()).values()].every(({ addresses }) => addresses.length === 1),
       )
       const before = await seeAll()

@@ -3,7 +3,7 @@ import type { Scenario } from "./scenario.ts"
 
 export const familyScenarios: readonly Scenario[] = [
   {
-    name: "dual stack: required, preferred, and single",
+    name: "dual stack: RequireDualStack, PreferDualStack and SingleStack get the right families",
     async run(t, { apply, gets, waitForCondition, event, waitForFailure }) {
       await apply(
         pool("both", ["192.0.2.0/31", "2001:db8::/127"]),
@@ -36,7 +36,7 @@ export const familyScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "a Service changes its families: one, both, one",
+    name: "a Service switches from one family to both and back",
     async run(t, { apply, gets, event, see, ok }) {
       const single = service("web", { spec: { ipFamilyPolicy: "SingleStack", ipFamilies: ["IPv4"] } })
       await apply(pool("p", ["192.0.2.0/29", "2001:db8::/125"]), single)

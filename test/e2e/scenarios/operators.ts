@@ -66,7 +66,7 @@ function metrics(token: string | undefined): Promise<{ readonly status: number; 
 
 export const operatorScenarios: readonly Scenario[] = [
   {
-    name: "what the controller makes belongs to its Pod and its Deployment; the memberlist Secret is made once",
+    name: "the controller's objects are owned by its Pod and its Deployment, and the memberlist Secret is created once",
     async run(t, cluster) {
       const { apply, read, custom, ok } = cluster
       await cluster.daemons.stopController()
@@ -100,7 +100,7 @@ export const operatorScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "what others write into a Service's status stays",
+    name: "foreign fields in a Service's status are kept",
     async run(t, { apply, gets, ok, read, waitForCondition }) {
       await apply(pool("p", ["192.0.2.0/29"]), service("web"))
       await gets("web", ["192.0.2.0"])
@@ -121,7 +121,7 @@ export const operatorScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "a ConfigurationState that somebody changes or deletes is there again",
+    name: "an edited or deleted ConfigurationState is restored",
     async run(t, { custom, ok }) {
       const uid = async () => objectAt(await custom("configurationstates", "controller"), "metadata")["uid"]
       const before = await until("the ConfigurationState", timeoutMs, uid)
@@ -140,7 +140,7 @@ export const operatorScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "/metrics answers whom the API server lets read it",
+    name: "/metrics is served only to clients that the API server authorizes",
     needs: "users",
     async run(t, cluster) {
       const { apply, tokenOf, ok } = cluster
@@ -161,7 +161,7 @@ export const operatorScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "with the rights that MetalLB's roles give the controller works alone, says so, and does all else",
+    name: "with MetalLB's roles, the controller runs without leader election, logs that, and works otherwise",
     needs: "users",
     async run(t, cluster) {
       const { apply, gets, custom } = cluster

@@ -8,8 +8,7 @@ const forMetallb = /^metallb-system:return-to-metallb/
 
 /** Permissions that no scenario uses, or only some runs do, with the case in which each is needed. */
 const seldom: Readonly<Record<string, string>> = {
-  "controller get /services":
-    "when somebody else changed a Service between its last watch event and the write of its status",
+  "controller get /services": "when another client changed a Service between its last watch event and the status write",
   "speaker get metallb.io/servicel2statuses": "when the watch has not shown an object ten seconds after it was written",
   "speaker get metallb.io/servicebgpstatuses": "likewise",
   "speaker create troupe.dev/silentnodereports": "when another node falls silent",
@@ -23,13 +22,13 @@ const stolen = "speaker patch /services/status"
 export function comparePermissions(t: ExecutionContext, calls: readonly ApiCall[]): void {
   const rules = grantedRules()
   const beyond = calls.filter((call) => !rules.some((rule) => allows(rule, call))).map(textOf)
-  t.deepEqual([...new Set(beyond)], [stolen], "asked for, and not granted")
+  t.deepEqual([...new Set(beyond)], [stolen], "requested but not granted")
 
   const idle = rules.filter(({ role }) => !forMetallb.test(role)).flatMap((rule) => unused(rule, calls))
   t.deepEqual(
     idle.filter((right) => !Object.hasOwn(seldom, right)),
     [],
-    "granted, and never asked for",
+    "granted but never requested",
   )
 }
 

@@ -25,7 +25,7 @@ const counters = ({ custom }: ScenarioCluster, name: string, assigned: number) =
 
 export const poolScenarios: readonly Scenario[] = [
   {
-    name: "a pool grows, is split and renamed: everybody keeps the address",
+    name: "all Services keep their addresses when a pool grows, is split and is renamed",
     async run(t, { apply, gets, waitForCondition, ok }) {
       await apply(pool("p", ["192.0.2.0/31"]), service("a"), service("b"), service("waits"))
       await gets("a", ["192.0.2.0"])
@@ -42,7 +42,7 @@ export const poolScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "a pool shrinks, is closed to a Service, is deleted: only whose address is gone moves",
+    name: "when a pool shrinks, excludes a Service or is deleted, only the affected Services move",
     async run(t, { apply, gets, see, waitForCondition, event, waitForFailure, ok }) {
       await apply(pool("p", ["192.0.2.0/30"]), pool("other", ["198.51.100.0/24"], manual))
       await apply(service("stays", { metallbAnnotations: { loadBalancerIPs: "192.0.2.0" } }), service("moves"))
@@ -70,7 +70,7 @@ export const poolScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "an address comes free, and who waits for it is served: delete, another type, another wish",
+    name: "a waiting Service gets an address that is released by a deletion, a type change or a new request",
     async run(t, { apply, gets, see, waitForFailure, ok }) {
       await apply(pool("p", ["192.0.2.1/32"]), pool("manual", ["192.0.2.2/32"], manual), service("a"))
       await gets("a", ["192.0.2.1"])
@@ -91,7 +91,7 @@ export const poolScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "the status of a pool follows who uses it, and cannot be forged",
+    name: "a pool's status follows its usage, and is restored if edited",
     async run(t, cluster) {
       const { apply, request, ok } = cluster
       await apply(pool("p", ["192.0.2.0/29"]), service("a"), service("b"))
@@ -109,7 +109,7 @@ export const poolScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "an invalid configuration is named, and the last valid one stays in force",
+    name: "an invalid configuration is reported, and the last valid one stays active",
     async run(t, cluster) {
       const { apply, gets, ok } = cluster
       await apply(pool("p", ["192.0.2.0/29"]), service("before"))
@@ -141,7 +141,7 @@ export const poolScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "a restarted controller takes over everything, and writes nothing",
+    name: "a restarted controller adopts all addresses without a write",
     async run(t, cluster) {
       const { apply, gets, waitForCondition, waitForFailure, seeAll } = cluster
       const shared = (port: number) => ({
@@ -184,7 +184,7 @@ export const poolScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "pools changed while no controller was there",
+    name: "pool changes during a controller outage are applied at start",
     async run(t, cluster) {
       const { apply, gets, see } = cluster
       await apply(pool("p", ["192.0.2.0/30"]), service("a"), service("b"))

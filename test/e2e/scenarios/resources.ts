@@ -107,7 +107,7 @@ export const resourceScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "fields that are left out have MetalLB's defaults",
+    name: "omitted fields get MetalLB's defaults",
     async run(t, { apply, custom, read }) {
       const metadata = (name: string) => ({ name, namespace: installNamespace })
       await apply(
@@ -131,7 +131,7 @@ export const resourceScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "schemas and CEL rules refuse what is wrong, without a webhook",
+    name: "schemas and CEL rules reject invalid objects without a webhook",
     async run(t, { apply, refused, ok }) {
       const errors = await refused(...refusals.map(([object]) => object))
       for (const [, expected] of refusals) t.regex(errors, expected)
@@ -144,7 +144,7 @@ export const resourceScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "who a service status is about can be written once",
+    name: "the node and Service of a status object are immutable",
     async run(t, { apply, request, custom }) {
       await apply(statusObject("ServiceL2Status", "l2-once"))
       const write = (node: string) =>
@@ -162,7 +162,7 @@ export const resourceScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "a pool's status counts, past 2^53 too",
+    name: "a pool's status counters are exact beyond 2^53",
     async run(t, { apply, gets, custom, ok }) {
       await apply(pool("large", ["192.0.2.0/28", "2001:db8::/64"]), service("web", dualStack("RequireDualStack")))
       await gets("web", ["192.0.2.0", "2001:db8::"])

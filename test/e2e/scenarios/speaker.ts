@@ -100,7 +100,7 @@ async function speakerHost(
 
 export const speakerScenarios: readonly Scenario[] = [
   {
-    name: "a speaker announces what the controller assigns, and says so, by its role",
+    name: "with its own role, a speaker announces assigned addresses and reports them",
     needs: "wire",
     async run(t, cluster) {
       const { apply, gets, read, event, ok, custom } = cluster
@@ -246,7 +246,7 @@ export const speakerScenarios: readonly Scenario[] = [
         if (lists.some((list) => list.length === 0)) return undefined
         return [...new Set(lists.flat().map(ownersOf))].join()
       }
-      await until("what speaker-1 says", timeoutMs, async () => (await owners()) === "speaker-1")
+      await until("the status objects of speaker-1", timeoutMs, async () => (await owners()) === "speaker-1")
 
       // Remove the owner reference.
       const [status] = await objectsOf(cluster, "metallb.io/v1beta1/servicel2statuses")

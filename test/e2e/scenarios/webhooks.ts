@@ -51,7 +51,7 @@ async function startWebhooks(
   }
   await until("the CA in every webhook", timeoutMs, trusted)
   // The API server picks up the webhook configuration asynchronously, and admits everything until then.
-  await until("the API server to ask", timeoutMs, async () => {
+  await until("the API server to call the webhook", timeoutMs, async () => {
     const { code } = await cluster.kubectl("apply --dry-run=server -f -", JSON.stringify(pool("probe", [])))
     return code !== 0
   })
@@ -82,7 +82,7 @@ const peer = { myASN: 64_500, peerASN: 64_501, peerAddress: "192.0.2.254" }
 
 export const webhookScenarios: readonly Scenario[] = [
   {
-    name: "the API server asks our webhooks, and converts BGPPeers by them",
+    name: "the API server calls the webhooks for validation and BGPPeer conversion",
     needs: "webhooks",
     async run(t, cluster) {
       const { apply, refused, ok, kubectl, read } = cluster
@@ -135,7 +135,7 @@ export const webhookScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: "webhook certificates are made anew when their Secret is gone, and the API server trusts the new ones",
+    name: "webhook certificates are regenerated when their Secret is deleted, and the API server trusts the new ones",
     needs: "webhooks",
     async run(t, cluster) {
       const { ok, read, refused, apply } = cluster

@@ -168,7 +168,7 @@ test("many distinct tokens exhaust neither memory nor the API server", async (t)
   })
   const many = Array.from({ length: 20 }, (_, i) => access.check(`Bearer token-of-${i}`))
   const same = Array.from({ length: 5 }, () => access.check("Bearer token-of-0"))
-  await until(() => reviews.length === 8, "eight are asked about")
+  await until(() => reviews.length === 8, "eight reviews")
   release()
   state.hold = undefined
   const kinds = (await Promise.all(many)).map(({ kind }) => kind)

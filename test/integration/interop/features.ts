@@ -194,13 +194,13 @@ const routes: readonly Feature[] = [
         return { lacks: "peer has no command that sends a ROUTE-REFRESH: it keeps all routes as they came" }
       router.requestRefresh(neighbour)
       await session.until("asked", () => (session.report()?.messages?.received.routeRefreshes ?? 0) > refreshesBefore)
-      await session.until("said again", () => (session.report()?.updatesSent ?? 0) > (before?.updatesSent ?? 0))
+      await session.until("routes sent again", () => (session.report()?.updatesSent ?? 0) > (before?.updatesSent ?? 0))
       if (session.report()?.state !== "established") throw new Error("the session is gone")
       return arrives(session, "ipv4", () => true)
     },
   },
   {
-    title: "enhanced route refresh, the set between its marks",
+    title: "enhanced route refresh, with BoRR and EoRR",
     source: "RFC 7313",
     variant: "refresh",
     async check(session) {
@@ -210,7 +210,7 @@ const routes: readonly Feature[] = [
       const markerCount = (): number => session.report()?.messages?.sent.routeRefreshes ?? 0
       const before = markerCount()
       session.router.requestRefresh?.(session.neighbour)
-      await session.until("begin and end for both families", () => markerCount() >= before + 4)
+      await session.until("BoRR and EoRR for both families", () => markerCount() >= before + 4)
       return arrives(session, "ipv6", () => true)
     },
   },

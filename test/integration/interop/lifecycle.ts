@@ -15,7 +15,7 @@ async function once(session: Session): Promise<Outcome> {
 
 const dialled: readonly Feature[] = [
   {
-    title: "a peer that dials as well, where nobody listens",
+    title: "a peer that also connects, without a listener",
     source: "",
     variant: "dials",
     check: once,
@@ -99,7 +99,7 @@ async function peerShutdownMessage(session: Session): Promise<Outcome> {
   await arrives(session, "ipv4", () => true)
   session.router.disable(session.neighbour, "closed for the night")
   const expected = 'Cease/Administrative Shutdown ("closed for the night")'
-  await session.until("its words", () => {
+  await session.until("the peer's shutdown message", () => {
     const { lastNotification } = session.report() ?? {}
     return lastNotification?.direction === "received" && lastNotification.text === expected
   })
@@ -120,7 +120,7 @@ async function restart(session: Session, testbed: Testbed): Promise<Outcome> {
       const its = prefixesOf(one.neighbour)
       await one.until("all there", () => [...its.stay, ...its.go].every((prefix) => one.route(prefix) !== undefined))
     }
-    if (!(await testbed.speakers.restart.system.kill("/speaker/bgp"))) throw new Error("nobody to kill")
+    if (!(await testbed.speakers.restart.system.kill("/speaker/bgp"))) throw new Error("no actor to kill")
     for (const one of sessions) one.want(routesOf(one.neighbour).stay)
   })
   let missing = 0
@@ -150,7 +150,9 @@ async function gracefulShutdownRoutes(session: Session, testbed: Testbed): Promi
 async function ownShutdownMessage(session: Session): Promise<Outcome> {
   const { router, neighbour } = session
   if (router.name === "GoBGP") return { lacks: "peer has no command that shows them" }
-  await session.until("our words", () => router.describe(neighbour).includes("speaker is shutting down"))
+  await session.until("the speaker's shutdown message", () =>
+    router.describe(neighbour).includes("speaker is shutting down"),
+  )
   return works
 }
 
@@ -170,7 +172,7 @@ export const lifecycleFeatures: readonly Feature[] = [
   { title: "equal routes of two nodes, both used (ECMP)", source: "", variant: "first", check: multipath },
   { title: "BFD: a path that is lost ends the session", source: "RFC 5880, RFC 9384", variant: "bfd", check: bfd },
   { title: "hold time: the smaller one, enforced", source: "RFC 4271 §6.5", variant: "hold", check: hold },
-  { title: "the peer's shutdown, with its words", source: "RFC 8203", variant: "words", check: peerShutdownMessage },
+  { title: "the peer's shutdown, with a message", source: "RFC 8203", variant: "words", check: peerShutdownMessage },
   {
     title: "graceful restart: routes stay, those withdrawn go",
     source: "RFC 4724",
@@ -183,6 +185,6 @@ export const lifecycleFeatures: readonly Feature[] = [
     variant: "plain",
     check: gracefulShutdownRoutes,
   },
-  { title: "our shutdown, with words", source: "RFC 8203", variant: "plain", check: ownShutdownMessage },
+  { title: "our shutdown, with a message", source: "RFC 8203", variant: "plain", check: ownShutdownMessage },
   { title: "removing the BGPPeer ends graceful restart", source: "RFC 8538", variant: "restart", check: hardReset },
 ]

@@ -129,7 +129,7 @@ test("listening on a port in use fails", async (t) => {
 
 const to = { address: "127.0.0.1", port: 179 }
 for (const [what, target, text] of [
-  ["a source that is not ours", { sourceAddress: "192.0.2.77" }, `address "192.0.2.77" doesn't exist on this host`],
+  ["a source that is not local", { sourceAddress: "192.0.2.77" }, `address "192.0.2.77" doesn't exist on this host`],
   [
     "a source of the other family",
     { sourceAddress: "::1" },

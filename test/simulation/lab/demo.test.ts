@@ -3,7 +3,7 @@ import test from "ava"
 import { labDirectory } from "../../../admin/connect/local-labs.ts"
 import { troupe } from "../../support/lab/support.ts"
 
-test("with Node alone, the demo runs on the simulated network and says so", async (t) => {
+test("with Node alone, the demo runs on the simulated network and reports that", async (t) => {
   const name = `sim${process.pid}`
   const { code, out } = await troupe(["lab", "--script", "demo", "--name", name], { path: "/nowhere" }).ended
   t.is(code, 0, out)

@@ -1,4 +1,4 @@
-# A values file as people have it who copied all of MetalLB's and changed some: every key of MetalLB's chart is set.
+# A values file that sets every key of MetalLB's chart, as when a user copies the defaults and changes some.
 x-tolerations: &everywhere [{operator: Exists}]
 global: {clusterDomain: cluster.local}
 imagePullSecrets: [{name: registry}]

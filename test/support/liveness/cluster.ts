@@ -185,7 +185,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const make = (replyTo: ActorRef<DrainStatus>): SpeakerMessage => ({ kind: "drain-status", replyTo })
     const pending = systems.get(host)?.ask(refTo<SpeakerMessage>("/speaker"), make, 1000)
     const answer = pending && (await sim.settle(pending, { withinMs: 2000 }))
-    if (answer?.ok !== true) throw new Error(`${host} says nothing of its drain`)
+    if (answer?.ok !== true) throw new Error(`${host} reports no drain status`)
     return answer.value
   }
   const metrics = async (host: string): Promise<SpeakerMetrics | undefined> => {

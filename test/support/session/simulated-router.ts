@@ -108,7 +108,7 @@ class Session {
       case "update":
         if (message.faults.length > 0) this.#protocolErrors.push(message.faults[0]?.reasons ?? "")
         for (const { text } of routesIn(message).withdrawn) {
-          if (!this.routes.delete(text)) this.#protocolErrors.push(`withdrawn, but never said: ${text}`)
+          if (!this.routes.delete(text)) this.#protocolErrors.push(`withdrawn, but never advertised: ${text}`)
         }
         for (const { text } of routesIn(message).announced) this.routes.add(text)
         return

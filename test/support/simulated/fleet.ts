@@ -159,7 +159,7 @@ export class Fleet {
 
   #sendRequest(host: string, address: Ip): boolean {
     const request = this.#requests.get(address)
-    if (request === undefined) throw new Error(`${address} is no address of this story`)
+    if (request === undefined) throw new Error(`${address} is not an address of this scenario`)
     const pending = { answered: false }
     this.#pendingRequest = pending
     for (const listener of this.#listeners.get(host) ?? []) listener.frame(request)

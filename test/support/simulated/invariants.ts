@@ -152,7 +152,7 @@ export class Invariants {
         return {
           invariant: "some",
           atMs: nowMs,
-          text: `nobody answers for ${address} since ${secs(fromMs)}, though ${candidates.join(", ")} could`,
+          text: `no node answers for ${address} since ${secs(fromMs)}, though ${candidates.join(", ")} could`,
         }
     }
     for (const [key, { fromMs }] of this.#unanswered) {

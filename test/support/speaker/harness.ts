@@ -124,7 +124,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
     /** The thread misses its next update or version check. */
     loseNextUpdate: (thread: "layer2" | "bgp", onLost: () => void) => ({ layer2, bgp })[thread].loseNext(onLost),
     async kill(path: string) {
-      if (!(await system.kill(path))) throw new Error(`nobody lives at ${path}`)
+      if (!(await system.kill(path))) throw new Error(`there is no actor at ${path}`)
       await time.pass(1000, quiet)
     },
     table: () => tablesAfter(layer2.received.at(-1) ?? []).at(-1)?.entries,

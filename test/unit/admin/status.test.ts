@@ -238,7 +238,7 @@ requires(linux)(
     t.is(series.get(`metallb_bgp_session_up{peer="${address}:9",vrf="default"}`), 0)
     t.is(series.get(`metallb_bgp_pending_prefixes_total{peer="${address}:9",vrf="default"}`), 1)
     const named = [...series.keys()].filter((one) => one.includes(labels)).map((one) => one.replace(labels, ""))
-    t.deepEqual(named.sort(), Object.keys(expected).sort(), "no series that nobody has looked at")
+    t.deepEqual(named.sort(), Object.keys(expected).sort(), "every series is checked")
 
     server.objects.delete("metallb.io/v1beta2", "BGPPeer", "nobody", namespace)
     await until("its series are gone", async () => ![...(await scraped()).keys()].some((one) => one.includes(':9"')))

@@ -155,14 +155,14 @@ const rules: readonly (readonly [
     'spec: Invalid value: "object": failed rule: self.size < 5',
   ],
   [
-    "says more by an expression",
+    "has a messageExpression",
     { rule: "self.size < 5", messageExpression: "'size is ' + string(self.size)" },
     { size: 7 },
     undefined,
     'spec: Invalid value: "object": size is 7',
   ],
   [
-    "looks at absent fields",
+    "reads absent fields",
     { rule: "!has(self.code) || self.size > 1" },
     { size: 1, code: "ab" },
     undefined,

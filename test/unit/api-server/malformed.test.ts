@@ -96,10 +96,10 @@ const requests: readonly (readonly [
   ["a bad label selector", "GET", `${configMaps}?labelSelector=%3D%3D%3D`, undefined, "", 400],
   ["a bad field selector", "GET", `${configMaps}?fieldSelector=spec.nothing%3Dx`, undefined, "", 400],
   ["a field selector without operator", "GET", `${configMaps}?fieldSelector=metadata.name`, undefined, "", 400],
-  ["a version that is a word", "GET", `${configMaps}?resourceVersion=new`, undefined, "", 400],
-  ["a limit that is a word", "GET", `${configMaps}?limit=many`, undefined, "", 400],
+  ["a non-numeric version", "GET", `${configMaps}?resourceVersion=new`, undefined, "", 400],
+  ["a non-numeric limit", "GET", `${configMaps}?limit=many`, undefined, "", 400],
   ["a continue token that is none", "GET", `${configMaps}?continue=xyz`, undefined, "", 400],
-  ["a timeout that is a word", "GET", `${configMaps}?watch=1&timeoutSeconds=long`, undefined, "", 400],
+  ["a non-numeric timeout", "GET", `${configMaps}?watch=1&timeoutSeconds=long`, undefined, "", 400],
   [
     "an unknown fieldValidation",
     "POST",

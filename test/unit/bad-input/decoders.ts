@@ -148,7 +148,7 @@ export const targets: readonly Target[] = [
     try: (bytes) => shaped(lzwDecompress(bytes, 40_000)),
   },
   {
-    name: "speaker marks",
+    name: "node meta",
     good: [
       encodeNodeMeta({ version: 1, macs: ["02:00:00:00:00:03"] }),
       encodeNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"], drained: true }),

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process"
 import test from "ava"
 
-test("an old Node on a platform without a packaged one is told which version to install", (t) => {
+test("an old Node on a platform without a packaged one prints which version to install", (t) => {
   const pretend = `Object.defineProperty(process, "platform", { value: "darwin" });
     Object.defineProperty(process.versions, "node", { value: "20.1.0" })`
   const args = ["--import", `data:text/javascript,${encodeURIComponent(pretend)}`, "bin/troupe.mjs"]

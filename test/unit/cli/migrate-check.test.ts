@@ -219,7 +219,7 @@ test("for a subchart, the check lists what a direct upgrade deletes and advises 
   t.notRegex(found.next, /helm upgrade/)
 })
 
-test("a pool in a copy of MetalLB's chart would be deleted, unless Helm is told to keep it", (t) => {
+test("a pool in a copy of MetalLB's chart would be deleted, unless it has Helm's keep policy", (t) => {
   const installed = installedMetalLB({ values: {}, templates: { "metallb/templates/pool.yaml": pool("b", []) } })
   const live = pool("b", ["10.1.0.0/24"])
   t.deepEqual(changes(...installed, live), ["first Objects of the chart metallb"])

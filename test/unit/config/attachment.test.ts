@@ -19,7 +19,7 @@ function result(facts: Partial<ConfigurationFacts>) {
 for (const [what, spec, pools] of [
   ["nothing chosen: every pool", {}, "mixed v4 v6"],
   ["by name", { ipAddressPools: ["v4"] }, "v4"],
-  ["by a name that nobody has: no pool", { ipAddressPools: ["later"] }, ""],
+  ["by an unknown name: no pool", { ipAddressPools: ["later"] }, ""],
   ["by label", { ipAddressPoolSelectors: [{ matchLabels: { kind: "six" } }] }, "v6"],
   ["by a label that none has: no pool", { ipAddressPoolSelectors: [{ matchLabels: { kind: "x" } }] }, ""],
   [
@@ -107,7 +107,7 @@ test("preferences are summed for eligible nodes only, and an empty selector matc
 const conflict =
   "invalid local preference 2: local preferernce 1 was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths"
 for (const [what, pool, first, second, stands] of [
-  ["nothing tells them apart", v4, {}, {}, false],
+  ["nothing distinguishes them", v4, {}, {}, false],
   ["the same LOCAL_PREF", v4, { localPref: 2 }, {}, true],
   ["other IPv4 lengths", v4, { aggregationLength: 28 }, {}, true],
   ["other IPv6 lengths, of an IPv4 pool", v4, { aggregationLengthV6: 124 }, {}, false],

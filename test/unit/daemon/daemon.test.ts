@@ -113,7 +113,7 @@ for (const [what, args, message] of [
     /^troupe: unable to parse ml-bindport: "x" is not a port\n$/,
   ],
   ["an unknown command", ["juggle"], /unknown command 'juggle'/],
-  ["nobody to ask", ["actors", "--socket=/nowhere.sock"], /^troupe: no response from \/nowhere.sock: /],
+  ["no daemon at the socket", ["actors", "--socket=/nowhere.sock"], /^troupe: no response from \/nowhere.sock: /],
 ] as const) {
   test.serial(`${what}: one line on standard error, exit code 1, no stack trace`, async (t) => {
     const { code, error } = await daemon(...args).ended
@@ -188,7 +188,7 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
     `--kubeconfig=${kubeconfig(placeholder.url)}`,
     `--debug-socket=${socket}`,
   )
-  await until("the controller to say that the API server is away", 60_000, async () =>
+  await until("the controller to log that the API server is unreachable", 60_000, async () =>
     controller.lines().some((line) => JSON.stringify(line).includes("connection refused")) ? true : undefined,
   )
   const disabled = controller.lines().find(({ msg }) => String(msg).startsWith("webhooks are disabled"))

@@ -24,7 +24,7 @@ test.serial("readiness gives a reason, and does not affect liveness", async (t) 
   reason = undefined
   t.like(await get(at, "/readyz"), { status: 200 })
   t.like(await get(at, "/other"), { status: 404 })
-  t.is(fs.statSync(socket).mode & 0o777, 0o600, "only its owner may ask")
+  t.is(fs.statSync(socket).mode & 0o777, 0o600, "only its owner may connect")
   await served.value.close()
 })
 

@@ -32,25 +32,25 @@ const rows: readonly Row[] = [
   ["two speakers agree", {}, "dead"],
   ["one speaker alone", { reports: reports(["alpha", report({ delta: 300 }, "bravo")]) }, "single-report"],
   [
-    "two speakers, but one of them hears nobody: its own link is cut",
+    "two speakers, but one of them receives nothing because its own link is cut",
     { reports: reports(["alpha", report({ delta: 300 }, "bravo")], ["bravo", report({ delta: 300 })]) },
     "single-report",
   ],
   [
-    "a third speaker hears it",
+    "a third speaker reaches it",
     { reports: new Map([...evidence.reports, ["charlie", report({}, "alpha", "bravo", "delta")]]) },
     "answers",
   ],
   [
-    "another node is silent too: a cut network looks like this",
+    "another node is silent too, as in a network partition",
     { reports: new Map([...evidence.reports, ["charlie", report({ delta: 300, echo: 300 }, "alpha")]]) },
     "others-silent",
   ],
   ["one of them could not reach the API server until now", { late: new Set(["bravo"]) }, "reported-late"],
   ["it answers the controller", { answersController: "yes" }, "answers-controller"],
-  ["the controller has just begun to ask it", { answersController: "not-known-yet" }, "probe-pending"],
+  ["the controller has only just started to probe it", { answersController: "not-known-yet" }, "probe-pending"],
   ["its kubelet renews its Lease", { leaseRenewed: true }, "lease-renewed"],
-  ["somebody is at work on it", { nodes: with_("delta", { cordoned: true }) }, "cordoned"],
+  ["it is cordoned", { nodes: with_("delta", { cordoned: true }) }, "cordoned"],
   ["Kubernetes has found out", { nodes: with_("delta", { notReady: true }) }, "node-not-ready"],
   ["the controller has just come back to the API server", { connectedForMs: 2_000 }, "recent-api-outage"],
   ["another node is dead already", { dead: new Set(["alpha"]) }, "too-many-dead"],
@@ -61,8 +61,8 @@ const rows: readonly Row[] = [
     "too-many-dead",
   ],
   ["it has to be silent for longer", { limits: { afterMs: 5_000, atOnce: 1 } }, "too-short"],
-  ["it is dead already, and its witnesses start anew", { dead: new Set(["delta"]), reports: new Map() }, "dead"],
-  ["nobody says anything", { reports: new Map() }, "no-reports"],
+  ["it is already dead, and its witnesses restart", { dead: new Set(["delta"]), reports: new Map() }, "dead"],
+  ["there is no report", { reports: new Map() }, "no-reports"],
 ]
 for (const [name, change, expected] of rows) {
   test(name, (t) => {

@@ -11,21 +11,21 @@ const healed: ServiceCondition = { status: "False", reason: "Healed", message: "
 
 type Row = readonly [string, ServiceCondition | undefined, readonly Claim[], string | undefined]
 const rows: readonly Row[] = [
-  ["nobody says anything", undefined, [], undefined],
-  ["one says it", undefined, [claim(byAlpha)], byAlpha],
+  ["there is no report", undefined, [], undefined],
+  ["one node reports it", undefined, [claim(byAlpha)], byAlpha],
   ["again after one that was over", healed, [claim(byAlpha)], byAlpha],
-  ["the Service has these words already", conditionWith(byAlpha), [claim(byAlpha)], undefined],
+  ["the Service already has this message", conditionWith(byAlpha), [claim(byAlpha)], undefined],
   [
-    "the other node says it too: the first words stay",
+    "the other node reports it too, and the first message stays",
     conditionWith(byAlpha),
     [claim(byBravo), claim(byAlpha)],
     undefined,
   ],
-  ["only the other node says it now", conditionWith(byAlpha), [claim(byBravo)], byBravo],
-  ["nobody says it any more", conditionWith(byAlpha), [], "Healed"],
+  ["only the other node reports it now", conditionWith(byAlpha), [claim(byBravo)], byBravo],
+  ["no node reports it any more", conditionWith(byAlpha), [], "Healed"],
   ["it was over already", healed, [], undefined],
-  ["old words make no condition", healed, [claim(byAlpha, false)], undefined],
-  ["old words keep a condition", conditionWith(byBravo), [claim(byAlpha, false)], undefined],
+  ["a stale report creates no condition", healed, [claim(byAlpha, false)], undefined],
+  ["a stale report keeps a condition", conditionWith(byBravo), [claim(byAlpha, false)], undefined],
 ]
 for (const [name, present, claims, expected] of rows) {
   test(name, (t) => {
@@ -62,6 +62,6 @@ test("identical reports of a thousand speakers are aggregated in one pass", (t) 
   }
   const reports = Array.from({ length: 1000 }, () => report)
   t.like(conditionToWrite(reachable, undefined, reports), { status: "False" })
-  t.true(reads < 10_000, `${reads} looks`)
+  t.true(reads < 10_000, `${reads} reads`)
   t.is(conditionToWrite(reachable, undefined, reports.slice(1)), undefined, "one node may have a session")
 })

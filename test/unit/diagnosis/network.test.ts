@@ -443,7 +443,7 @@ test("healthy", (t) => {
     forNodeAddress: { ...probeResult([]), address: "192.0.2.12" },
   })
   const both = segment()
-  if (both.kind === "skipped") throw new Error("it was asked")
+  if (both.kind === "skipped") throw new Error("it was probed")
   const more = both.observations.map((seen) =>
     seen.node === one
       ? { ...seen, answers: { ...seen.answers, answerers: { seen: [elsewhere, answerers(one, leader)] } } }
@@ -455,7 +455,7 @@ test("healthy", (t) => {
 test("a Service that could not be probed is unknown", (t) => {
   const late = { error: { reason: "failed", reasons: "the probe timed out" } } as const
   const whole = segment()
-  if (whole.kind === "skipped") throw new Error("it was asked")
+  if (whole.kind === "skipped") throw new Error("it was probed")
   const observations = whole.observations.map((seen) => ({
     ...seen,
     answers: { ...seen.answers, ...(seen.node !== leader && { answerers: late, ingress: late }) },

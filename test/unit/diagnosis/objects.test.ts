@@ -81,7 +81,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
     ],
     "has no address: pool segment has no free address",
   ],
-  "it asks for a pool that is full": [
+  "it requests a full pool": [
     "pool-full",
     [
       ...healthy,
@@ -91,7 +91,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
     ],
     "has no address: pool segment has no free address",
   ],
-  "it asks for a pool that is not there": [
+  "it requests a pool that does not exist": [
     "pool-unknown",
     [...healthy, annotatedService("address-pool", "segmnt")],
     'has no address: the requested pool "segmnt" does not exist in namespace metallb-system',
@@ -101,7 +101,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
     [...machines, pool("segment", ["192.0.2.200/30"], { serviceAllocation: { namespaces: ["shop"] } }), service("web")],
     "has no address: all pools are reserved for other namespaces or Services",
   ],
-  "it asks for a pool for other Services": [
+  "it requests a pool for other Services": [
     "pool-for-others",
     [
       ...machines,
@@ -117,12 +117,12 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
     [...machines, pool("segment", ["192.0.2.200/30"], { autoAssign: false }), service("web")],
     "has no address: pool segment must be requested by name (autoAssign: false)",
   ],
-  "it asks for an address of no pool": [
+  "it requests an address that is in no pool": [
     "address-in-no-pool",
     [...healthy, annotatedService("loadBalancerIPs", "10.0.0.1")],
     "has no address: the requested address 10.0.0.1 is in no pool",
   ],
-  "the address that it asks for is taken": [
+  "the requested address is taken": [
     "address-taken",
     [
       ...healthy,
@@ -159,12 +159,12 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
     ],
     "has no address: it cannot share an address with default/other, whose traffic policy or selector differs",
   ],
-  "it asks for something that makes no sense": [
+  "its request is invalid": [
     "request-invalid",
     [...healthy, annotatedService("loadBalancerIPs", "192.0.2.300")],
     "has no address: its address request is invalid",
   ],
-  "it asks for an address of another family": [
+  "it requests an address of another family": [
     "request-invalid",
     [...healthy, annotatedService("loadBalancerIPs", "2001:db8::1")],
     "has no address: the requested addresses do not match its IP families",
@@ -188,7 +188,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
     ],
     "does not answer at 192.0.2.200: none of its Pods is ready",
   ],
-  "policy Local, and the only Pod is where nobody may announce": [
+  "policy Local, and the only Pod is on a node that may not announce": [
     "no-local-endpoint",
     [
       ...healthy,

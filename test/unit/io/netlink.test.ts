@@ -40,7 +40,7 @@ test("a link is up only if it is enabled and has carrier", (t) => {
   t.deepEqual([up(0), up(1), up(0x10000), up(0x10001)], [false, false, false, true])
 })
 
-test("a bridge port has a master, an interface without ARP says so, a tunnel has no MAC", (t) => {
+test("a bridge port has a master, NOARP is decoded, and a tunnel has no MAC", (t) => {
   const port = decodeLink(link(1, attribute(3, text("p")), attribute(10, little(3)), attribute(1, [10, 0, 0, 1])))
   t.is(port?.hasMaster, true)
   t.deepEqual(port?.mac, new Uint8Array(0))

@@ -65,7 +65,7 @@ function greet(greeted: number, { name, replyTo }: Greeting, { name: own }: Gree
   return greeted + 1
 }
 
-test("spawn: a plain nact actor lives below ours, answers it, and is restarted after a crash", async (t) => {
+test("spawn: a plain nact actor runs below a Troupe actor, replies to it, and is restarted after a crash", async (t) => {
   const running = withCounter()
   const { system, log } = running
   const greeter = spawn(running.counter, greet, "greeter", { initialState: 0 })

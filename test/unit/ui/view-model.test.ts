@@ -123,5 +123,5 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
   t.deepEqual(speakers(...gone), ["silent", "ready", "ready"])
   t.deepEqual(speakers(report("node-1", ["node-2", "node-3"], [])), ["ready", "ready", "ready"], "its own link is cut")
   const old = report("node-2", ["node-1"], ["node-3"], "1970-01-01T00:05:00.000000Z")
-  t.deepEqual(speakers(old), ["ready", "ready", "ready"], "nobody has said so for minutes")
+  t.deepEqual(speakers(old), ["ready", "ready", "ready"], "the reports are minutes old")
 })

@@ -212,7 +212,7 @@ live("the session recovers from a killed thread or actor without leaking a socke
   net.send({ kind: "kill", path: `/speaker/bfd/${address.client}` })
   const reached = await net.reached(direct, (it) => it.counters.sessionDownEvents > counters.sessionDownEvents)
   t.is(reached.counters.sessionUpEvents, counters.sessionUpEvents, "counters outlive the actor")
-  t.is(reached.counters.pathLosses, counters.pathLosses, "a fault of ours says nothing about the path")
+  t.is(reached.counters.pathLosses, counters.pathLosses, "a local failure is not a path failure")
   await net.reached(direct, (it) => it.counters.sessionUpEvents > counters.sessionUpEvents)
   net.send({ kind: "kill", path: "/speaker/bfd" })
   await net.reached(direct, (it) => isDown(it) && it.counters.sessionUpEvents === 0)

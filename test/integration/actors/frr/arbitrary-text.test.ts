@@ -106,7 +106,7 @@ ava("no BGPPeer field can inject a line or a token into frr.conf", (t) => {
     }),
     { numRuns: 1_000 },
   )
-  t.true(version > 100, `${version} could be told`)
+  t.true(version > 100, `${version} configurations were rendered`)
 })
 
 requires("vtysh")("FRR accepts every generated file", (t) => {

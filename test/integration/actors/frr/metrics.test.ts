@@ -49,7 +49,7 @@ test("troupe frr-metrics serves FRR's counters under MetalLB's names to authoriz
   const value = (name: string, peer: string) =>
     new RegExp(`^${name}{peer="${peer.replaceAll(".", "\\.")}",vrf="default"} (\\S+)$`, "m").exec(metrics)?.[1]
   await until(
-    "the session is up, and BFD looks for the router",
+    "the session is up, and BFD monitors the router",
     async () => {
       metrics = await get("/metrics", "--header", "Authorization: Bearer somebody")
       const sent = Number(value("metallb_bfd_control_packet_output", "192.0.2.254"))

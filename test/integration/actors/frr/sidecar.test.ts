@@ -46,7 +46,7 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
     t.true(route.includes(`BGP.${attribute}\n`), `${attribute} in ${route}`)
   const session = () => now()?.sessions.get("192.0.2.254")
   await until(
-    "FRR says so",
+    "FRR reports it",
     () => session()?.prefixesSent === 1,
     30_000,
     () => JSON.stringify(session()),

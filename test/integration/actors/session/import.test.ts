@@ -178,7 +178,7 @@ const seen = (): string => `${table()}${table("-6")}${rules()}${rules("-6")}`
 test("routes from BIRD are installed with a rule, carry the return traffic, and are removed on stop", async (t) => {
   const bird = router(links[0], 64513, ["0.0.0.0/0", "203.0.113.0/24", "::/0", "2001:db8:c::/48"])
   await setUp(t, bird)
-  t.false(answers("198.51.100.7"), "the node's own default route leads to nobody")
+  t.false(answers("198.51.100.7"), "the node's own default route leads nowhere")
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513))
   await until("routes", () => /203\.0\.113\.0\/24/.test(table()) && /2001:db8:c::\/48/.test(table("-6")), 30_000, seen)
@@ -232,7 +232,7 @@ test("routes are removed with their session, and the next speaker removes those 
   await first.die()
   await until("the router has noticed", () => !bird.established())
   const left = seen()
-  t.regex(left, /17900:/, "nobody was there to remove the rules")
+  t.regex(left, /17900:/, "the killed speaker left its rules")
 
   const second = startOnNode(t)
   await until("removed", () => !/ 179|17900/.test(seen()), 30_000, seen)

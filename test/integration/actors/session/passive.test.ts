@@ -125,7 +125,7 @@ test("two peers share a listener with separate passwords; unknown hosts are refu
   await Promise.all(birds.map((bird) => bird.start()))
   await speaker.reached("a", "established")
   await speaker.reached("b", "established")
-  await until("the stranger is refused", () => (listeners(speaker)[0]?.refused ?? 0) > 0)
+  await until("the unknown host is refused", () => (listeners(speaker)[0]?.refused ?? 0) > 0)
   t.true(
     speaker.lines.some(
       ({ message, fields }) => message === "BGP connection refused" && fields["from"] === unknownLink.theirs,
@@ -172,7 +172,7 @@ test("a port in use is reported, and bound as soon as it is free", async (t) => 
 })
 
 for (const [title, routerId] of [
-  ["ours is the higher identifier", "250.0.0.1"],
+  ["the local identifier is higher", "250.0.0.1"],
   ["theirs is the higher identifier", "1.0.0.1"],
 ] as const)
   test(`a connection collision results in one session: ${title}`, async (t) => {

@@ -87,7 +87,7 @@ for (const internal of [false, true]) {
       }
     }
     await watch.stop()
-    t.true(watch.polls > 100, `asked ${watch.polls} times`)
+    t.true(watch.polls > 100, `polled ${watch.polls} times`)
     t.is(watch.missing, 0)
     speaker.want()
     await until("removing the peer takes the routes at once", () => !kept.some(there), 5_000)
@@ -133,7 +133,7 @@ live("with graceful restart, BIRD keeps the routes while the process is killed a
   try {
     await until("withdrawn after End-of-RIB", () => !leaving.some(there))
     await watch.stop()
-    t.true(watch.polls > 100, `asked ${watch.polls} times`)
+    t.true(watch.polls > 100, `polled ${watch.polls} times`)
     t.is(watch.missing, 0)
   } finally {
     second.kill("SIGKILL")

@@ -39,7 +39,7 @@ test("eBGP with BIRD carries next hop, AS path and communities, but no LOCAL_PRE
   t.regex(shown, /BGP\.as_path: 4200000000\n/)
   t.regex(shown, new RegExp(`BGP\\.next_hop: ${bird.link.ours.replaceAll(".", "\\.")}\n`))
   t.regex(shown, /BGP\.community: \(65000,1\) \(65535,65281\)\n/)
-  t.regex(shown, /BGP\.local_pref: 100\n/, "BIRD's own default: ours stays at home")
+  t.regex(shown, /BGP\.local_pref: 100\n/, "BIRD's own default, because LOCAL_PREF is not sent")
   t.notRegex(bird.route("203.0.113.0/24"), /community/)
 
   speaker.want(peer("bird", bird.link, [route("203.0.113.0/24", 0, ["65000:9"])], settings))
@@ -175,7 +175,7 @@ test("a wrong ASN in the local configuration is reported with the reason", async
       .session("bird")
       ?.lastError?.endsWith("unexpected peer ASN 64513, want 64999; sent NOTIFICATION OPEN Message Error/Bad Peer AS"),
   )
-  await until("BIRD has heard it", () =>
+  await until("BIRD has received it", () =>
     /Received: Bad peer AS/.test(bird.query("show", "protocols", "all", "speaker")),
   )
   await speaker.system.stop()

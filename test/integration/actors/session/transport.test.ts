@@ -83,15 +83,10 @@ for (const [title, extra, settings, hint] of [
   })
 
 for (const [title, extra, settings, hint] of [
-  [
-    "we ask for, and BIRD does not",
-    "",
-    { ttlSecurityHops: 1 },
-    /sent no OPEN \(possible cause: TTL security on one side only/,
-  ],
+  ["only the speaker has", "", { ttlSecurityHops: 1 }, /sent no OPEN \(possible cause: TTL security on one side only/],
   // BIRD enforces the TTL only after accepting the connection, so the first segment may still arrive.
   [
-    "BIRD asks for, and we do not",
+    "only BIRD has",
     "ttl security on;",
     {},
     /did not confirm ours \(possible cause: TTL security on one side only|peer sent NOTIFICATION Hold Timer Expired/,
@@ -257,7 +252,7 @@ test("an unnumbered router is discovered by its Router Advertisement and receive
   })
   const noRouterError = `no Router Advertisement was received on interface "${device}"`
   await until(
-    "nobody there yet",
+    "no router yet",
     () => lastError(speaker).includes(noRouterError),
     10_000,
     () => lastError(speaker),

@@ -68,8 +68,8 @@ const external = (more: string, bfd = "on"): string => `protocol bgp speaker {
 live("unnumbered BIRD: BFD monitors the neighbor that BGP discovered, and takes BGP down", async (t) => {
   const net = network("bulink")
   configurePeer(net, { peerAddress: "", interface: "eth0" })
-  await sees(net, "a session that finds nobody", ({ lastError = "" }) => lastError.includes("no Router Advertisement"))
-  t.is(seenBy(net)?.bfd, undefined, "nobody to watch yet")
+  await sees(net, "a session without a neighbor", ({ lastError = "" }) => lastError.includes("no Router Advertisement"))
+  t.is(seenBy(net)?.bfd, undefined, "no neighbor to monitor yet")
   await net.bird(
     "client",
     interval,

@@ -101,7 +101,7 @@ for (const encrypted of [true, false]) {
   const how = encrypted ? "encrypted" : "plain"
 
   live(
-    `${how}: two of ours, one of them in a thread, and three real nodes form a ring and none complains`,
+    `${how}: two Troupe nodes, one of them in a thread, and three memberlist nodes form a ring without warnings`,
     async (t) => {
       t.timeout(120_000)
       const { us, them, all } = await mixed(encrypted)
@@ -124,11 +124,11 @@ for (const encrypted of [true, false]) {
     },
   )
 
-  live(`${how}: a killed node of ours is dropped by all, and is a member again when it returns`, async (t) => {
+  live(`${how}: a killed Troupe node is removed by all, and rejoins when it restarts`, async (t) => {
     t.timeout(120_000)
     const { them, all, us } = await mixed(encrypted)
     const [victim, witness] = us
-    if (!victim || !witness) throw new Error("two of ours")
+    if (!victim || !witness) throw new Error("two Troupe nodes are needed")
     const killedAt = Date.now()
     victim.kill()
     const rest = all.filter((peer) => peer !== victim)
@@ -137,7 +137,7 @@ for (const encrypted of [true, false]) {
       () => JSON.stringify(witness.states()),
       40_000,
     )
-    within(t, `kill -9 of ours, ${how}`, rest, victim, killedAt)
+    within(t, `kill -9 of a Troupe node, ${how}`, rest, victim, killedAt)
     t.deepEqual(warningsOf(them, victim), [])
 
     const again = await startTroupe({
@@ -172,7 +172,7 @@ for (const encrypted of [true, false]) {
     t.deepEqual(warningsOf(them, victim), [])
   })
 
-  live(`${how}: a good-bye of either kind is heard at once, without suspicion`, async (t) => {
+  live(`${how}: a leave of either implementation spreads at once, without suspicion`, async (t) => {
     t.timeout(120_000)
     const { them, all, us } = await mixed(encrypted)
     for (const leaver of [us[1], them[2]]) {
@@ -200,7 +200,7 @@ live(
     t.timeout(240_000)
     const { us, them, all } = await mixed(false)
     const [witness, victim] = us
-    if (!witness || !victim) throw new Error("two of ours")
+    if (!witness || !victim) throw new Error("two Troupe nodes are needed")
     const forEver = encodeMessage({ kind: "dead", node: victim.name, from: "somebody", incarnation: 0xffff_ffff })
     const outsider = createSocket("udp4")
     for (const { port, address } of all) outsider.send(forEver, port, address)
@@ -318,7 +318,7 @@ live(
     host.join(outsider)
     await until(
       () => host.log.length > 0,
-      () => "no word",
+      () => "no log line",
     )
     t.deepEqual(
       [host, outsider, plain].map((peer) => peer.members()),

@@ -232,7 +232,7 @@ test.serial("TLS is verified against the configured CA file, and fails without i
 })
 
 for (const [what, answer] of [
-  ["says nothing", undefined],
+  ["stays silent", undefined],
   ["speaks HTTP", "HTTP/1.1 400 Bad Request\r\n\r\n"],
   ["sends noise", "\u0000\u0001$*+:-\r\n*99999999\r\n"],
 ] as const) {

@@ -1,13 +1,13 @@
 #!/bin/sh
-# places.sh SHARED SOCKETS PROGRAM…: runs a program of frr-k8s. It looks for the reloader's files and for FRR's sockets at fixed
-# places. Here, and for this program alone, these are the two directories. Needs `unshare --mount` around it.
+# places.sh SHARED SOCKETS PROGRAM…: runs a program of frr-k8s. It expects the reloader's files and FRR's sockets at fixed
+# paths, so the two directories are mounted there for this program alone. Run it under `unshare --mount`.
 set -e
 shared=$1
 sockets=$2
 shift 2
 etc=$(mktemp -d "$shared/etc-XXXXXX")
 cp -a /etc/passwd /etc/group /etc/pam.d /etc/frr "$etc"
-# Otherwise Debian's vtysh puts a complaint about PAM into each answer.
+# Otherwise Debian's vtysh adds a PAM warning to each response.
 echo "account sufficient pam_permit.so" >>"$etc/pam.d/frr"
 mkdir "$etc/frr_reloader"
 mount --bind "$etc" /etc

@@ -1,4 +1,4 @@
-// A real memberlist node, set up as MetalLB's speakers set theirs up, for the tests to talk to.
+// A real memberlist node, configured as in MetalLB's speakers, as a peer for tests.
 //
 // Standard input takes one command a line: "join ADDRESS:PORT", "leave", "members", "health". Standard output answers
 // in JSON, one object a line, with the events of the ring in between. The library's log goes to standard error.

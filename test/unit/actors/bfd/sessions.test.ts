@@ -64,19 +64,19 @@ const rows: readonly (readonly [what: string, discriminator: number, more: Parti
   ["Down with an unknown discriminator and source", 9, { from: "203.0.113.9" }, "no-session"],
   ["RFC 5881 §3: the first packet by its source", 0, {}, "plain"],
   ["by its source and the interface, where the session has one", 0, { interface: "eth1" }, "on eth1"],
-  ["a source that nobody waits for", 0, { from: "203.0.113.9" }, "no-session"],
+  ["an unknown source", 0, { from: "203.0.113.9" }, "no-session"],
   ["through another interface than the session's", 2, { interface: "eth0" }, "no-session"],
   ["link-local, by the interface", 0, { from: "fe80::1" }, "link-local"],
   ["link-local of another interface", 0, { from: "fe80::1", interface: "eth1" }, "no-session"],
   ["RFC 5881 §5: one hop, forwarded", 1, { ttl: 254 }, "ttl"],
   ["RFC 5883 §4: several hops, by both addresses", 0, { multihop: true, to: "198.51.100.1", ttl: 250 }, "far"],
-  ["several hops, to another address of ours", 0, { multihop: true, ttl: 255 }, "no-session"],
+  ["multihop, to another local address", 0, { multihop: true, ttl: 255 }, "no-session"],
   ["several hops, below the minimum TTL", 3, { multihop: true, ttl: 249 }, "ttl"],
   ["a session of one hop, spoken to on the port of several", 1, { multihop: true, ttl: 255 }, "no-session"],
   ["a session of several hops, spoken to on the port of one", 3, {}, "no-session"],
   ["the same address in a VRF", 0, { vrf: "red" }, "in red"],
-  ["a VRF's discriminator, heard outside of it", 5, {}, "no-session"],
-  ["a discriminator of the default VRF, heard in another", 1, { vrf: "red" }, "no-session"],
+  ["a VRF's discriminator, received outside it", 5, {}, "no-session"],
+  ["a discriminator of the default VRF, received in another", 1, { vrf: "red" }, "no-session"],
 ]
 for (const [what, discriminator, more, owner] of rows) {
   test(`demultiplexing: ${what}`, (t) => t.is(find(discriminator, more), owner))
@@ -161,14 +161,14 @@ const hopRows: readonly (readonly [
   links: typeof links | undefined,
   multihop: boolean,
 ])[] = [
-  ["on a link of ours: one", { multihopOffLink: true }, links, false],
+  ["a peer on a local link is single-hop", { multihopOffLink: true }, links, false],
   ["on no link: several", { multihopOffLink: true, peer: "198.51.100.1" }, links, true],
   ["IPv6, on a link", { multihopOffLink: true, peer: "2001:db8::9", multihop: true }, links, false],
   ["IPv6, on no link", { multihopOffLink: true, peer: "2001:db8:1::9" }, links, true],
   ["through an interface: one", { multihopOffLink: true, peer: "fe80::1", interface: "eth0" }, links, false],
   ["links not known: as it was", { multihopOffLink: true, peer: "198.51.100.1" }, undefined, false],
-  ["an external peer on no link: what was asked for", { peer: "198.51.100.1" }, links, false],
-  ["several asked for, on a link", { multihop: true }, links, true],
+  ["an external off-link peer is as configured", { peer: "198.51.100.1" }, links, false],
+  ["multihop is configured for an on-link peer", { multihop: true }, links, true],
 ]
 for (const [what, desired, known, multihop] of hopRows)
   test(`single-hop or multihop: ${what}`, (t) => t.is(selectHopMode({ ...one, ...desired }, known).multihop, multihop))

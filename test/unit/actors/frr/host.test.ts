@@ -67,7 +67,10 @@ test("the FRRConfiguration survives a restart, and a stale one is deleted if the
   const { uid, resourceVersion } = find()?.metadata ?? {}
   const after = await start()
   after.host.desire(configurationOf(exampleRouter))
-  await until(() => after.cluster.counters().some(({ resource }) => resource === "frrnodestates"), "looked at")
+  await until(
+    () => after.cluster.counters().some(({ resource }) => resource === "frrnodestates"),
+    "the node states are read",
+  )
   t.like(find()?.metadata, { uid, resourceVersion })
   await before.api.stop()
   await after.api.stop()

@@ -147,7 +147,7 @@ test.serial("shutdown sends Cease with a message to every peer, replies, and ign
     ])
   }
   speaker.want(...both)
-  t.true(await speaker.shutDown(), "asked again, it answers again")
+  t.true(await speaker.shutDown(), "a second shutdown gets a reply too")
   t.deepEqual(
     fakes.map(({ connections }) => connections.length),
     [1, 1],
@@ -583,7 +583,7 @@ test.serial(
       { ...sent, restarting: false },
       { ...sent, restarting: true },
     ] as typeof restarts)
-    t.deepEqual(notifications(fake.connections[1]?.messages ?? []), [], "nothing is said where we are to come back")
+    t.deepEqual(notifications(fake.connections[1]?.messages ?? []), [], "no NOTIFICATION is sent before a restart")
     await speaker.reached("a", "established")
     speaker.want()
     await until("goodbye", () => fake.connections[2]?.ended === true)

@@ -136,7 +136,7 @@ test.serial(
     theirs.send(open())
     theirs.send(keepalive)
     await speaker.reached("a", "established")
-    await until("ours is given up", () => summarize(ours?.messages ?? []).length > 0)
+    await until("the outbound connection is closed", () => summarize(ours?.messages ?? []).length > 0)
     t.deepEqual(summarize(ours?.messages ?? []), [collision])
     const { sinceMs } = await speaker.reached("a", "established")
     const later = call(t, port)
@@ -199,7 +199,7 @@ requires(linux).serial("unknown hosts are disconnected without a NOTIFICATION, a
 
   // A restarted listener gets its allowed peers again.
   t.true(await speaker.system.kill(`/speaker/bgp/listener:ipv4:${port}`))
-  await until("begun anew", () => speaker.reports.at(-1)?.listeners?.[0]?.refused === 0)
+  await until("restarted", () => speaker.reports.at(-1)?.listeners?.[0]?.refused === 0)
   await until("knows them", () => speaker.reports.at(-1)?.listeners?.[0]?.peers === 1)
   const again = call(t, port, "127.0.0.9")
   await until("closed again", again.ended)

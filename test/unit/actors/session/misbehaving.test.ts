@@ -266,7 +266,7 @@ test.serial("a million routes from a peer are not retained, and its session stay
     if (connection?.socket.write(update) === false)
       await new Promise((resolve) => connection.socket.once("drain", resolve))
   }
-  await until("all heard", () => speaker.session("flooding")?.messages?.received.updates === messages, 60_000)
+  await until("all routes received", () => speaker.session("flooding")?.messages?.received.updates === messages, 60_000)
   collect()
   const grownMb = (process.memoryUsage().heapUsed - before) / 2 ** 20
   t.true(grownMb < 20, `${grownMb} MB more`)

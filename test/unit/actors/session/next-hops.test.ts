@@ -128,7 +128,7 @@ test("routes are sent with an IPv6 address that is added or replaced later", asy
   interfaceAddresses = ["10.1.0.9", "2001:db8::8"]
   await sim.runFor(12_000)
   t.is(await nextHop(), "2001:db8::8")
-  t.is(speaker.session("a")?.updatesSent, updatesSent + 1, "said once")
+  t.is(speaker.session("a")?.updatesSent, updatesSent + 1, "sent once")
   interfaceAddresses = ["10.1.0.9"]
   await sim.runFor(12_000)
   t.deepEqual(router.routes(), prefixes, "nothing is withdrawn while there is no other")

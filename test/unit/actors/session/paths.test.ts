@@ -37,7 +37,7 @@ test.serial("a new BFD failure takes only its session down at once, and the sess
   t.deepEqual(
     notifications(watched),
     [],
-    "neither the first word, nor BFD that is not up, nor a smaller number is a loss",
+    "neither the first report, nor BFD that is not up, nor a smaller count is a loss",
   )
 
   sendPaths(speaker, { a: { losses: 1, up: false } })

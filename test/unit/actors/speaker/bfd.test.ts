@@ -111,7 +111,7 @@ test("BFD monitors internal peers single-hop or multihop, VRF peers in their VRF
   t.deepEqual(it.watched(), known)
   const at = (address: string): BgpReport => ({ kind: "bgp-report", sessions: [unnumbered(address)] })
   await it.bgpReport(at("eth1"))
-  t.deepEqual(it.watched(), known, "nobody has been found yet")
+  t.deepEqual(it.watched(), known, "no neighbor has been discovered yet")
   const found = (peer: string) => [known[0], known[1], { peer, interface: "eth1", ...one }, known[2], known[3]]
   await it.bgpReport(at("fe80::2"))
   t.deepEqual(it.watched(), found("fe80::2"))

@@ -60,12 +60,12 @@ test("the condition is set when all nodes report no session, and cleared afterwa
 
   await it.kill("/speaker/reports")
   await it.pass(40_000)
-  t.like(it.condition(), { status: "False" }, "what is told anew says the same")
+  t.like(it.condition(), { status: "False" }, "a repeated report gives the same condition")
   await it.othersAgree()
   await it.session("established")
   await it.pass(6_000)
   t.like(it.condition(), { status: "True" }, "one node is enough")
-  t.deepEqual(it.events(), [line], "said once")
+  t.deepEqual(it.events(), [line], "reported once")
 })
 
 test("nothing is reported during a router restart, or for a Service that a node announces by ARP", async (t) => {

@@ -114,7 +114,7 @@ test("each address has one speaker, fails over when it dies, and fails back when
     await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
     for (const { host, ips } of it.published) {
       const wrong = ips.filter((ip) => ["charlie", "charlie", "bravo", "alpha"][addresses.indexOf(ip)] !== host)
-      t.deepEqual(wrong, [], `seed ${seed}: nobody answered for another, not even for a moment`)
+      t.deepEqual(wrong, [], `seed ${seed}: no node ever answered for another's address`)
     }
 
     const before = it.published.length

@@ -423,7 +423,7 @@ for (const path of paths) {
     const { updates } = await it.metrics()
     await it.change((cluster) => cluster.deleteService("default/api"))
     t.deepEqual(it.addresses(), ["192.0.2.10"], "and it goes on working")
-    t.is((await it.metrics()).updates, updates + 1, "each fact is told once: no second watch was left behind")
+    t.is((await it.metrics()).updates, updates + 1, "each fact is delivered once, so no second watch was left behind")
   })
 }
 
@@ -467,7 +467,7 @@ test("repeated kills of the BGP thread do not delay a take-over", async (t) => {
     await it.kill("/speaker/bgp")
     await it.pass(700)
   }
-  t.true(it.bgp.length > 5, "it did start anew each time")
+  t.true(it.bgp.length > 5, "it restarted each time")
   t.false(it.addresses()?.includes("192.0.2.13"), "alpha leads it")
   await it.kill("/speaker/bgp")
   await it.members(member("alpha", "dead"), "bravo", "charlie")
@@ -529,7 +529,7 @@ test("the BGP thread runs only while there is a BGPPeer for this node", async (t
   await it.pass(61_000)
   t.false((await threads()).includes("/speaker/bgp"))
   await it.change((cluster) => cluster.configure(plain))
-  t.is(it.peers()?.length, 1, "a new thread is told everything")
+  t.is(it.peers()?.length, 1, "a new thread gets the full state")
 })
 
 test("a restarted Service actor repeats no Event", async (t) => {
@@ -543,7 +543,7 @@ test("a Service change during its actor's restart is applied", async (t) => {
   const it = await announcing()
   await it.system.kill("/speaker/announcer/default~web")
   await it.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [] }))
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"], "nobody has decided yet")
+  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"], "no decision has been made yet")
   await it.pass(1000)
   t.deepEqual(it.addresses(), ["192.0.2.11"])
 })

@@ -42,7 +42,7 @@ test("a split brain is reported at once, repeatedly while it lasts, and once whe
   t.deepEqual(reported(it), ["default/web-0"])
   await it.pass(25_000)
   const sofar = reports(it).length
-  t.true(sofar >= 2, "or the controller would take it for the last word of a dead node")
+  t.true(sofar >= 2, "otherwise the controller would take it for the stale report of a dead node")
   t.true(sofar <= 1 + reportTtlMs / 15_000)
   await it.pass(20_000)
   t.deepEqual(reported(it), [])

@@ -123,5 +123,5 @@ test("two speakers write status objects with leader and peers, and restore delet
   await eventually(() => objectAt(state("speaker-charlie"), "status")["result"] === "Valid", "valid again")
 
   server.objects.delete("v1", "Service", "web", "default")
-  await eventually(() => layer2() === "" && bgp() === "", "nothing to announce, nothing to say")
+  await eventually(() => layer2() === "" && bgp() === "", "no status objects without an announcement")
 })

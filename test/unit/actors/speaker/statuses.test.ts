@@ -32,7 +32,7 @@ test("ServiceL2Status has the leader and interfaces, and is written only on chan
   t.deepEqual(
     await desiredStatuses(it, "layer2"),
     [{ "default/web": [] }],
-    "all interfaces, and nothing said before gossip had",
+    "all interfaces, and nothing written before gossip was ready",
   )
   await it.members(member("alpha", "dead"), "bravo", "charlie")
   t.deepEqual((await desiredStatuses(it, "layer2")).at(-1), { "default/web": [], "default/dns": [] }, "moved here")
@@ -86,7 +86,7 @@ test("ServiceBGPStatus lists the peers that get a prefix of the Service", async 
     "they share a prefix",
   )
   await it.change((cluster) => cluster.configure({ ...plain, peers: [], bgpAdvertisements }))
-  t.deepEqual((await desiredStatuses(it, "bgp")).at(-1), {}, "nobody to give it to")
+  t.deepEqual((await desiredStatuses(it, "bgp")).at(-1), {}, "there is no peer to advertise to")
 })
 
 test("a restarted announcer deletes no status object", async (t) => {

@@ -112,7 +112,7 @@ test("leaving: it completes when the leave message reaches its retransmit limit"
   t.deepEqual(
     harness.put({ kind: "leave" }).of("left"),
     [{ kind: "left", complete: true }],
-    "asked again, answered again",
+    "a repeated request gets a reply too",
   )
 })
 

@@ -127,7 +127,7 @@ for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
     )
     t.true(
       a.updates.some(({ members }) => members.some(({ state }) => state === "suspect")),
-      "suspicion is told too",
+      "suspicion is reported too",
     )
 
     const logged = (message: string) => lines.filter((line) => line.message === message)
@@ -201,7 +201,7 @@ test("an idle, invalid or truncated stream is closed and leaves no state", async
   const [silent, errorType, half, encrypted, label, nothing] = answers
   t.deepEqual([silent, half], ["", ""])
   t.deepEqual([errorType, label], ["", ""])
-  for (const answer of [encrypted, nothing]) t.true((answer ?? "").length > 20, "told why")
+  for (const answer of [encrypted, nothing]) t.true((answer ?? "").length > 20, "the reason is given")
   const { faults, streamsAccepted } = await counters(a)
   t.is(streamsAccepted, 6)
   t.like(faults, { "stream-wrong-label": 1, "stream-encrypted-unexpectedly": 1, "stream-inflates-to-nothing": 1 })

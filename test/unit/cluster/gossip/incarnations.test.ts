@@ -55,11 +55,11 @@ test("a high incarnation is accepted from the node itself", (t) => {
   t.deepEqual(
     harness.of("open").map(({ to }) => to),
     [endpoint("b")],
-    "it is asked",
+    "it is contacted",
   )
   reply(harness, tableEntry("b", 0, far), tableEntry("c", 0, far))
   t.is(harness.node("b").incarnation, far)
-  t.is(harness.node("c").incarnation, 1, "not what it says of others")
+  t.is(harness.node("c").incarnation, 1, "its claims about others are not trusted")
   harness.receive(aliveAt("b", far + 1))
   t.is(harness.node("b").incarnation, far + 1)
 })

@@ -14,7 +14,7 @@ const eth0 = interfaceTag("eth0")
 const subnet = (prefix: string, name = eth0) => ({ interface: name, prefix })
 
 const examples: readonly (readonly [string, NodeMeta])[] = [
-  ["nothing said yet", { version: 2, macs: [] }],
+  ["no MACs yet", { version: 2, macs: [] }],
   ["MACs", { version: 2, macs: [mac, "ff:ff:ff:ff:ff:fe"] }],
   ["no subnets", { version: 2, macs: [mac], subnets: { list: [], complete: true } }],
   [
@@ -52,7 +52,7 @@ const examples: readonly (readonly [string, NodeMeta])[] = [
   ],
   ["drained", { version: 2, macs: [mac], drained: true }],
   ["drained, and it does not listen", { version: 2, macs: [], drained: true, deaf: true, claims: [] }],
-  ["no claims, which is not the same as nothing said", { version: 2, macs: [], claims: [] }],
+  ["empty claims, which differ from absent ones", { version: 2, macs: [], claims: [] }],
 ]
 
 for (const [name, nodeMeta] of examples)

@@ -155,7 +155,7 @@ test("a successful TCP ping keeps the target alive and is reported", (t) => {
   harness.after(500).timer("probe-timeout")
   const exchange = harness.of("open")[0]?.exchange ?? ""
   harness.after(10).put({ kind: "reply", exchange, message: { kind: "ack", seqNo: 1, payload: undefined } })
-  t.truthy(harness.state.probe, "it is looked at only at the deadline")
+  t.truthy(harness.state.probe, "it is evaluated only at the deadline")
   harness.after(490).timer("probe-deadline")
   t.is(harness.node("b").state, "alive")
   t.deepEqual(harness.of("late-success"), [{ kind: "late-success", node: "b" }])

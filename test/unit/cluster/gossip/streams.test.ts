@@ -66,7 +66,7 @@ function machineWith(count: number): State {
   return new Harness().put({ kind: "peers", peers: [{ address: member, port: 7946 }, ...others] }).state
 }
 const never = (): never => {
-  throw new Error("nobody asks for this")
+  throw new Error("unexpected call")
 }
 
 const ping: StreamMessage = {

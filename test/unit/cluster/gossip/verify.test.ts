@@ -144,7 +144,7 @@ test("verification distinguishes a direct ack, an indirect ack and none", async 
   t.deepEqual(
     at("a").members.map(({ state }) => state),
     ["alive", "alive", "alive"],
-    "asking accuses nobody",
+    "verification suspects no member",
   )
 })
 
@@ -182,7 +182,7 @@ test("a removed member is pinged at its last address, directly and indirectly", 
     await sim.runFor(80)
     return at("a").verified.map((one) => one.outcome)
   }
-  t.deepEqual(await outcome("b"), ["unknown"], "nobody knows where it was")
+  t.deepEqual(await outcome("b"), ["unknown"], "its address is unknown")
   t.deepEqual(await outcome("b", "10.0.0.2"), ["silent"])
   sim.network.heal("b", "c")
   t.true(know("ac"))

@@ -177,7 +177,7 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
   t.deepEqual(it.addresses(), [web])
   await it.kill("/speaker/witness")
   await pass(2000)
-  t.deepEqual(memory.holders(web), ["bravo", "charlie"], "a witness actor that begins anew is told again")
+  t.deepEqual(memory.holders(web), ["bravo", "charlie"], "a restarted witness actor gets the state again")
 })
 
 const conflict = (over: Partial<WitnessConflict> = {}): WitnessConflict => ({
@@ -193,7 +193,7 @@ const rows: readonly (readonly [string, WitnessConflict, SplitBrainAction, numbe
   ["settle: the newer one has been reached by gossip all the while", conflict(), "settle", 20_000, true],
   ["settle: gossip might only not know yet", conflict(), "settle", 19_999, false],
   ["settle: it is cut off", conflict(), "settle", undefined, false],
-  ["settle: ours is newer", conflict({ epoch: 1, ownEpoch: 2 }), "settle", 99_000, false],
+  ["settle: the local claim is newer", conflict({ epoch: 1, ownEpoch: 2 }), "settle", 99_000, false],
   ["fence: cut off or not", conflict(), "fence", undefined, true],
   ["one epoch, from a store that has forgotten: the first by name stays", conflict({ epoch: 1 }), "fence", 0, true],
   ["one epoch, and we are first", conflict({ epoch: 1, node: "delta" }), "fence", 0, false],

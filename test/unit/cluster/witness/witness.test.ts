@@ -210,5 +210,5 @@ test("a conflict needs both claims renewed for three seconds of overlap, and nam
   const [older, newer] = [claim({ node: "bravo", epoch: 2 }), claim({ node: "charlie", epoch: 3 })]
   t.is(findConflictingClaim({ own, others: [older, newer] }), newer)
   t.is(findConflictingClaim({ own, others: [] }), undefined)
-  t.is(findConflictingClaim({ others: [claim({ sinceMs: 9999 })] })?.node, "alpha", "who watches sees it at once")
+  t.is(findConflictingClaim({ others: [claim({ sinceMs: 9999 })] })?.node, "alpha", "an observer sees it at once")
 })

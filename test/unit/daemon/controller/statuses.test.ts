@@ -20,5 +20,5 @@ test.serial("the memberlist Secret waits for its Deployment, and nothing else wa
     spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers: [] } } },
   })
   await until(() => api.objects.get("v1", "Secret", "memberlist", namespace) !== undefined, 30_000)
-  t.is(failures().length, 1, "said once")
+  t.is(failures().length, 1, "logged once")
 })

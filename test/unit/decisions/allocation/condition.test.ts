@@ -76,26 +76,26 @@ const cases: Readonly<Record<string, Case>> = {
       "False NoAddressAvailable: no pool can serve it. four: no IPv6 range; full: no free IPv4 address and " +
       "no free IPv6 address; six: no IPv4 range",
   },
-  "the pool it asks for is full": {
+  "the requested pool is full": {
     pools: { p: ["10.0.0.0/32"] },
     before: [service("ns/first")],
     facts: requests("address-pool", "p"),
     reported: "False PoolExhausted: no available IPs in pool p",
   },
-  "the pool it asks for is not there": {
+  "the requested pool does not exist": {
     facts: requests("address-pool", "nowhere"),
     reported: 'False UnknownPool: unknown pool "nowhere"',
   },
-  "the pool it asks for is for others": {
+  "the requested pool is restricted to other Services": {
     pools: { p: { addresses: ["10.0.0.0/30"], serviceAllocation: { namespaces: ["x"] } } },
     facts: requests("address-pool", "p"),
     reported: "False PoolIncompatible: pool p not compatible for ip assignment: it is for Services in namespace x",
   },
-  "the address it asks for is in no pool": {
+  "the requested address is in no pool": {
     facts: requests("loadBalancerIPs", "192.0.2.1"),
     reported: 'False AddressNotInPool: ["192.0.2.1"] is not allowed in config',
   },
-  "the address it asks for is taken": {
+  "the requested address is taken": {
     before: [service("ns/first", { loadBalancerIP: "10.0.0.1" })],
     facts: { loadBalancerIP: "10.0.0.1" },
     reported: `False SharingConflict: can't change sharing key for "ns/web", address also in use by ns/first`,

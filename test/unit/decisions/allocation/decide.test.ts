@@ -79,7 +79,7 @@ const cases: Readonly<Record<string, Case>> = {
     annotations: from("p"),
     events: [moved('["192.0.2.1"] is not allowed in config'), 'IPAllocated: Assigned IP ["10.0.0.0"]'],
   },
-  "an address that somebody else has": {
+  "an address that another Service has": {
     before: [service("ns/other", holding("10.0.0.0"))],
     facts: holding("10.0.0.0"),
     ingress: ["10.0.0.1"],
@@ -246,7 +246,7 @@ const cases: Readonly<Record<string, Case>> = {
     facts: { ipFamilyPolicy: "PreferDualStack", ...holding("10.0.0.2"), annotations: from("p") },
     ingress: ["10.0.0.2"],
   },
-  "PreferDualStack that asks for the one address it has stays with it": {
+  "PreferDualStack that requests its only address keeps it": {
     facts: { ...dualStack, ...holding("10.0.0.2"), annotations: { ...requestsIPs("10.0.0.2"), ...from("p") } },
     ingress: ["10.0.0.2"],
   },
@@ -254,7 +254,7 @@ const cases: Readonly<Record<string, Case>> = {
     facts: { ...dualStack, ...holding("fc00::2"), loadBalancerIP: "fc00::2", annotations: from("p") },
     ingress: ["fc00::2"],
   },
-  "PreferDualStack that asks for one of the two that it has keeps that one": {
+  "PreferDualStack that requests one of its two addresses keeps that one": {
     facts: {
       ...dualStack,
       ...holding("10.0.0.2", "fc00::2"),
@@ -263,7 +263,7 @@ const cases: Readonly<Record<string, Case>> = {
     ingress: ["fc00::2"],
     events: ['IPAllocated: Assigned IP ["fc00::2"]'],
   },
-  "RequireDualStack that asks for one of the two that it has is refused": {
+  "RequireDualStack that requests one of its two addresses is rejected": {
     facts: {
       ...dualStack,
       ipFamilyPolicy: "RequireDualStack",

@@ -127,7 +127,7 @@ const table: readonly (readonly [string, Case, object, BgpReason["rule"]])[] = [
   ],
   ["exclude label", { around: charlie(exclude) }, withheld("nodeLabeledExcludeBalancers"), "node-fault"],
   [
-    "exclude label, told to ignore it",
+    "exclude label, configured to be ignored",
     { around: { ...charlie(exclude), ignoreExcludeLoadBalancer: true } },
     host,
     "advertised",

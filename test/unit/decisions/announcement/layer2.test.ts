@@ -114,7 +114,7 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
     "no-advertisement-covers-node",
   ],
   [
-    "nobody is elected before the members are known",
+    "no node is elected before the members are known",
     { around: { speakers: "unknown" } },
     { kind: "undecided" },
     "members-unknown",
@@ -164,7 +164,7 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
     "node-dropped",
   ],
   [
-    "exclude label, told to ignore it",
+    "exclude label, configured to be ignored",
     { around: { ignoreExcludeLoadBalancer: true, nodes: nodesWith("charlie", { labels: { [exclude]: "" } }) } },
     everywhere,
     "election",
@@ -197,14 +197,14 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
   ],
   ["drained by command", { around: { drained: new Set(["charlie"]) } }, withheld("nodeDrained"), "node-dropped"],
   [
-    "drained, and nobody else: nobody announces",
+    "drained without another candidate: no node announces",
     { around: { drained: new Set(["charlie"]), speakers: new Set(["charlie"]) } },
     withheld("nodeDrained"),
     "no-candidates",
   ],
   ["its speaker is stopping", { around: { leaving: true } }, withheld("speakerStopping"), "election"],
   [
-    "drained, and MetalLB's speaker is next: who knows of it takes over",
+    "drained, and MetalLB's speaker is next: a speaker that supports drains takes over",
     { around: { nodeName: "alpha", drained: new Set(["charlie"]), unaware: new Set(["bravo"]) } },
     everywhere,
     "election",

@@ -66,13 +66,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     undefined,
   ],
   [
-    "sticky: whoever has claimed it",
+    "sticky: the node with a claim leads",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
     "kept: sticky, alpha has claimed 192.0.2.10 in epoch 1",
   ],
   [
-    "sticky: nobody has claimed it",
+    "sticky: no node has a claim",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1, web6) }) },
     ["charlie", "bravo", "alpha"],
     undefined,
@@ -121,13 +121,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "kept: sticky, charlie has claimed 192.0.2.10 in epoch 1",
   ],
   [
-    "subnet-aware: who is in the subnet",
+    "subnet-aware: a node in the subnet leads",
     { advertisements: [withPolicies("subnet-aware")], facts: on({ alpha: lan, bravo: elsewhere, charlie: elsewhere }) },
     ["alpha"],
     "charlie is not a candidate: no interface has an address in the subnet of 192.0.2.10",
   ],
   [
-    "subnet-aware: nobody is",
+    "subnet-aware: no node is in the subnet",
     {
       advertisements: [withPolicies("subnet-aware")],
       facts: on({ alpha: elsewhere, bravo: elsewhere, charlie: subnets() }),
@@ -136,13 +136,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "no node is a candidate",
   ],
   [
-    "subnet-aware: a node that has not said its subnets yet",
+    "subnet-aware: a node that has not advertised its subnets yet",
     { advertisements: [withPolicies("subnet-aware")], facts: on({ alpha: lan, bravo: lan }) },
     ["bravo", "alpha"],
     "charlie is not a candidate: its speaker has not published its subnets yet",
   ],
   [
-    "subnet-aware: a node with more subnets than it can say is never left out",
+    "subnet-aware: a node with more subnets than its node meta holds is never excluded",
     {
       advertisements: [withPolicies("subnet-aware")],
       facts: on({ alpha: lan, charlie: { subnets: { list: [], complete: false } } }),
@@ -185,7 +185,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "election policy sticky does not count: other also selects the Service and does not ask for it",
   ],
   [
-    "two that both ask for it",
+    "two advertisements that both request it",
     {
       advertisements: [withPolicies("sticky"), l2({ name: "other", election: ["sticky", "subnet-aware"] })],
       facts: on({ alpha: claims(1) }),
@@ -194,7 +194,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "kept: sticky, alpha has claimed 192.0.2.10 in epoch 1",
   ],
   [
-    "off: a speaker that is not ours",
+    "off: a foreign speaker",
     { advertisements: [withPolicies("spread", "subnet-aware")], facts: { kind: "off", why: "bravo is not ours" } },
     ["charlie", "bravo", "alpha"],
     "election policy spread, subnet-aware is off: bravo is not ours",

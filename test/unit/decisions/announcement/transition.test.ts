@@ -67,7 +67,7 @@ const table: readonly (readonly [
 ])[] = [
   ["nothing to nothing", undefined, considered({ bgp: "notOwner", layer2: "notOwner" }), [], undefined],
   [
-    "both begin, BGP first",
+    "both start, BGP first",
     undefined,
     considered({ bgp: { routes }, layer2: everywhere }),
     ["announced bgp", "announced layer2"],

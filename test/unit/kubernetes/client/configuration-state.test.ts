@@ -107,7 +107,7 @@ test("the object is written despite failures, and not after the desired state is
   server.chaos.errorRate = 0.4
   api.reportConfiguration({ component: "controller", condition: fine })
   for (let i = 0; i < 5; i++) api.reportConfiguration({ component: "controller", condition: i % 2 ? fine : wrong })
-  await until(() => verdict(server, "controller") === "Invalid", "the last word")
+  await until(() => verdict(server, "controller") === "Invalid", "the final result")
   server.chaos.errorRate = 0
   await until(() => api.writeCounts().configurationstates.delayed === 0, "nothing left to do")
   t.is(custom(server, "ConfigurationState").length, 1)
@@ -121,7 +121,7 @@ test("the object is written despite failures, and not after the desired state is
   // The client handles the deletion before it sees this later write.
   const { api: other } = await client()
   other.reportConfiguration({ component: "speaker", nodeName: "b", condition: fine })
-  await until(() => verdict(server, "speaker-b") === "Valid", "another client's word")
+  await until(() => verdict(server, "speaker-b") === "Valid", "another client's result")
   t.is(state(server, "controller"), undefined)
 })
 
@@ -139,7 +139,7 @@ test("a webhook-only controller maintains the object and summarizes other condit
   const own = pod("reviewer")
   const { api: reviewer } = await client("reviewer")
   reviewer.keepConfigurationState()
-  await until(() => verdict(server, "controller") === "Unknown", "nobody has reported")
+  await until(() => verdict(server, "controller") === "Unknown", "no report yet")
   t.deepEqual(state(server, "controller")?.metadata.labels, { "metallb.io/component-type": "controller" })
   t.like(objectAt(state(server, "controller"), "metadata")["ownerReferences"], [{ uid: own.metadata.uid }])
 

@@ -68,7 +68,7 @@ test("a status write stores address and annotation, and the next one needs the n
   server.objects.put(service("web"))
   await watch({ services: true })
   const web = services.get("default/web")
-  if (web === undefined) return t.fail("web was not told")
+  if (web === undefined) return t.fail("web was not delivered")
   t.is(web.type, "LoadBalancer")
   const write = {
     key: web.key,
@@ -82,13 +82,13 @@ test("a status write stores address and annotation, and the next one needs the n
   const stored = server.objects.get("v1", "Service", "web", "default")
   t.like(objectAt(stored, "status"), { loadBalancer: { ingress: [{ ip: "192.168.1.1" }] } })
   t.deepEqual(objectAt(stored, "metadata", "annotations"), { "metallb.io/ip-allocated-from-pool": "blue" })
-  await until(() => services.get("default/web")?.ingress[0]?.ip === "192.168.1.1", "the address told back")
+  await until(() => services.get("default/web")?.ingress[0]?.ip === "192.168.1.1", "the address is delivered")
   t.deepEqual(await api.writeServiceStatus(write), { kind: "conflict" })
 
   const written = services.get("default/web")
   const cleared = { ...write, resourceVersion: written?.resourceVersion ?? "", ingress: [] }
   t.is((await api.writeServiceStatus(cleared)).kind, "written")
-  await until(() => services.get("default/web")?.ingress.length === 0, "no address told back")
+  await until(() => services.get("default/web")?.ingress.length === 0, "the removal is delivered")
   server.objects.delete("v1", "Service", "web", "default")
   await until(() => !services.has("default/web"), "gone")
   t.deepEqual(await api.writeServiceStatus(cleared), { kind: "gone" })
@@ -105,7 +105,7 @@ test("the condition of a pending Service is written and delivered by the watch",
   const allocated = { status: "False", reason: "NoPool", message: "no pool has a free address" } as const
   t.is((await write({ conditions: { "troupe.dev/allocated": allocated } })).kind, "written")
   const delivered = () => services.get("default/web")?.conditions
-  await until(() => delivered() !== undefined, "the condition told back")
+  await until(() => delivered() !== undefined, "the condition is delivered")
   t.deepEqual(delivered(), { "troupe.dev/allocated": allocated })
   t.is((await write({ conditions: { "troupe.dev/allocated": undefined } })).kind, "written")
   await until(() => delivered() === undefined, "no condition")
@@ -210,7 +210,7 @@ test("a native speaker logs that bgpextras has no effect", async (t) => {
   const logged = () => log.lines.filter((line) => line.includes("bgpextras"))
   await watch({ configuration: true, passwordSecrets: true })
   server.objects.put(extras("route-map x"))
-  await until(() => logged().length === 1, "it is said")
+  await until(() => logged().length === 1, "it is logged")
   t.regex(logged()[0] ?? "", /ConfigMap metallb-system\/bgpextras is ignored, because this speaker does not use FRR/)
 
   const other = await start(t)

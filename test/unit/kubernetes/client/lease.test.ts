@@ -103,7 +103,7 @@ test("there are never two leaders despite failures, and there is one after they 
         losses += reasons.length
       }
       await simulation.runUntil(300_000, check)
-      t.is(working(all).length, 1, `nobody leads in the end, seed ${seed}`)
+      t.is(working(all).length, 1, `no leader at the end, seed ${seed}`)
     }),
     { numRuns: 200 },
   )

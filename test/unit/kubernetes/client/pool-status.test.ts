@@ -67,7 +67,7 @@ test("an identical status is not written", async (t) => {
     `{"assignedIPv4":3,"assignedIPv6":9007199254740993,"availableIPv4":253,"availableIPv6":${last}}`
   answerWith(pool(counters("9223372036854775807")))
   api.writePoolStatus(desired)
-  await until(() => api.writeCounts().ipaddresspools.rounds === 1, "looked at")
+  await until(() => api.writeCounts().ipaddresspools.rounds === 1, "one reconcile")
   await until(() => api.writeCounts().ipaddresspools.active === 0, "done")
   t.is(puts().length, 0)
   answerWith(pool(counters("9223372036854775806")))
@@ -113,7 +113,7 @@ test("a deleted pool is skipped, a recreated or edited one is written again, and
   const statusWith = (assignedIPv4: number, availableIPv4: number) => () =>
     counters()["assignedIPv4"] === assignedIPv4 && counters()["availableIPv4"] === availableIPv4
   api.writePoolStatus(small)
-  await until(() => api.writeCounts().ipaddresspools.rounds === 1, "looked for")
+  await until(() => api.writeCounts().ipaddresspools.rounds === 1, "one reconcile")
   put()
   await until(statusWith(1, 255), "written once it is there")
   await send(server, "PATCH", `${poolPath}/status`, { status: { assignedIPv4: 77 } })
@@ -124,7 +124,7 @@ test("a deleted pool is skipped, a recreated or edited one is written again, and
   await send(server, "PATCH", `${poolPath}/status`, { status: { assignedIPv4: 78 } })
   const { api: other } = await client()
   other.writePoolStatus({ ...small, name: "green" })
-  await until(() => other.writeCounts().ipaddresspools.rounds === 1, "somebody else was served")
+  await until(() => other.writeCounts().ipaddresspools.rounds === 1, "one reconcile")
   t.is(counters()["assignedIPv4"], 78)
 })
 

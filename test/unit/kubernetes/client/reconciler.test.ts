@@ -92,7 +92,7 @@ test("a new desired state is written at once, and repeated repairs back off", as
   const before = rounds
   queue.want("a")
   await pass(50)
-  t.is(rounds, before + 1, "a fight does not hold up what is wanted anew")
+  t.is(rounds, before + 1, "a write conflict does not delay a new desired state")
   await queue.stop()
 })
 

@@ -63,7 +63,7 @@ test("existing objects are delivered, then listed, then every change", async (t)
   t.deepEqual(changes(), ["shop/a plain", "shop/b plain", "shop/b red", "shop/a gone"])
 })
 
-test("the watch asks for bookmarks and for an end between 5 and 10 minutes", async (t) => {
+test("the watch requests bookmarks and a timeout between 5 and 10 minutes", async (t) => {
   const { api, waitForWatch } = await follow(t)
   await waitForWatch()
   const query = api.requests.find(isWatch)?.url.searchParams
@@ -98,7 +98,10 @@ test("after a connection reset, the watch resumes without losing events", async 
   const { api, calls, changes, waitForWatch } = await follow(t)
   await waitForWatch()
   api.endWatches(all, "reset")
-  await until(() => calls.some((line) => line.startsWith("lost: services: the watch connection")), "the loss told")
+  await until(
+    () => calls.some((line) => line.startsWith("lost: services: the watch connection")),
+    "the loss is reported",
+  )
   await waitForWatch()
   api.put(all, service("after"))
   await until(() => changes().length === 1, "the change after the reset")
@@ -114,13 +117,13 @@ test("a 410 event or response causes a relist that delivers the differences", as
   await waitForWatch()
   api.putUnseen(all, service("new"))
   api.writeRaw(all, `${JSON.stringify({ type: "ERROR", object: { kind: "Status", code: 410, message: "too old" } })}\n`)
-  await until(() => changes().includes("shop/new plain"), "new one told")
+  await until(() => changes().includes("shop/new plain"), "the new one is delivered")
   await waitForWatch()
 
   api.intercept(isWatch, status(410, "Expired", "too old"))
   api.putUnseen(all, service("newer"))
   api.endWatches(all, "end")
-  await until(() => changes().includes("shop/newer plain"), "newer one told")
+  await until(() => changes().includes("shop/newer plain"), "the newer one is delivered")
   t.deepEqual(changes(), ["shop/kept plain", "shop/new plain", "shop/newer plain"])
 })
 
@@ -178,7 +181,7 @@ test("a malformed watch event is reported, and the watch restarts", async (t) =>
     const { api, calls, changes, waitForWatch } = await follow(t)
     await waitForWatch()
     api.writeRaw(all, garbage)
-    await until(() => calls.some((line) => line.includes("malformed watch event")), `complaint about ${garbage}`)
+    await until(() => calls.some((line) => line.includes("malformed watch event")), `an error about ${garbage}`)
     await waitForWatch()
     api.put(all, service("after"))
     await until(() => changes().length === 1, "a change after the garbage")
@@ -239,7 +242,7 @@ test("with permission to list but not to watch, the reflector polls without an e
     api.put(all, service("a"))
     for (let i = 0; i < 2; i++) api.intercept(isWatch, forbidden)
   })
-  await until(() => calls.includes("unwatchable: services is forbidden: cannot watch"), "said once")
+  await until(() => calls.includes("unwatchable: services is forbidden: cannot watch"), "reported once")
   api.putUnseen(all, service("b"))
   await until(() => changes().includes("shop/b plain"), "the change")
   // The watch is allowed now.
@@ -277,7 +280,7 @@ test("a 404 after the first list keeps the cache", async (t) => {
   await waitForWatch()
   api.intercept(isWatch, status(404, "NotFound", "the server could not find it"))
   api.endWatches(all, "end")
-  await until(() => calls.includes("missing"), "missing told")
+  await until(() => calls.includes("missing"), "missing is reported")
   await waitForWatch()
   t.deepEqual(changes(), ["shop/a plain"])
 })
@@ -290,7 +293,7 @@ test("stopping at any moment leaves no watch open", async (t) => {
     })
     if (moment === "while watching") await waitForWatch()
     if (moment === "during the list" || moment === "between tries")
-      await until(() => api.requests.length > 0, "the list asked for")
+      await until(() => api.requests.length > 0, "the list request")
     await reflector.stop()
     await until(() => api.watches() === 0, `no watch open after a stop ${moment}`)
   }
@@ -305,7 +308,7 @@ test("a forced relist delivers changes that the watch missed", async (t) => {
   t.deepEqual(changes(), ["shop/a plain", "shop/b plain"])
   await waitForWatch()
   api.put(all, service("c"))
-  await until(() => changes().length === 3, "the next watch tells what is new")
+  await until(() => changes().length === 3, "the next watch delivers the changes")
   t.false(calls.some((line) => line.startsWith("lost")))
 })
 

@@ -68,7 +68,7 @@ test("conditions are set and changed without affecting addresses or concurrent f
   // A changed message is not a transition, and the controller's own write keeps the condition.
   const moved: ServiceCondition = { ...split, message: "two others have it" }
   api.desiredServiceConditions(desired({ "default/web": [uid, moved] }))
-  await until(() => facts()?.conditions?.[type]?.message === moved.message, "other words")
+  await until(() => facts()?.conditions?.[type]?.message === moved.message, "the changed message")
   t.is(conditions().find((each) => each["type"] === type)?.["lastTransitionTime"], since)
   const kept: ServiceCondition = { ...assigned, reason: "KeptAddress" }
   t.is((await controller(["192.0.2.10"], kept)).kind, "written")
@@ -81,7 +81,7 @@ test("conditions are set and changed without affecting addresses or concurrent f
   const { rounds, writes } = api.writeCounts()["services/status"]
   api.desiredServiceConditions(desired({}))
   api.desiredServiceConditions(desired({ "default/web": [uid, healed] }))
-  await until(() => api.writeCounts()["services/status"].rounds > rounds, "looked at")
+  await until(() => api.writeCounts()["services/status"].rounds > rounds, "a reconcile")
   t.is(api.writeCounts()["services/status"].writes, writes)
   t.is(find()?.metadata.resourceVersion, version)
 })
@@ -94,7 +94,7 @@ test("a deleted or recreated Service is not written", async (t) => {
   await until(() => facts()?.uid !== uid && facts() !== undefined, "the new one")
   api.desiredServiceConditions(desired({ "default/web": [uid, split], "default/none": ["uid-none", split] }))
   const counts = () => api.writeCounts()["services/status"]
-  await until(() => counts().rounds >= 2 && counts().active === 0, "looked at")
+  await until(() => counts().rounds >= 2 && counts().active === 0, "a reconcile")
   t.like(counts(), { writes: 0, retries: 0, delayed: 0 })
   t.false(conditions().some((each) => each["type"] === type))
 })

@@ -53,7 +53,7 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
     const { depth, delayed, active } = api.writeCounts().servicel2statuses
     return depth + delayed + active === 0
   }
-  await until(idle, "nothing more to look at")
+  await until(idle, "idle")
   t.is(api.writeCounts().servicel2statuses.writes, 4)
 })
 
@@ -105,7 +105,7 @@ test("deleted or edited objects are restored, and unlabelled ones are ignored", 
   await send(server, "PATCH", at(), { metadata: { labels: { "metallb.io/node": "node-7" } } })
   await until(
     () => show(server) === right && first()?.metadata.labels?.["metallb.io/node"] === "node-1",
-    "one of ours again, the one that was made another's gone",
+    "an own object again, and the one with the foreign node deleted",
   )
 
   server.objects.create({
@@ -136,7 +136,7 @@ test("an object with the wrong node is recreated, because the field is immutable
   })
   const { api } = await client()
   api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
-  await until(() => show(server) === "shop/web@node-1 ", "made anew")
+  await until(() => show(server) === "shop/web@node-1 ", "recreated")
   t.pass()
 })
 
@@ -236,7 +236,7 @@ test("reading the own Pod is retried on server errors, and skipped if the Pod do
   server.chaos.errorRate = 1
   const { api } = await client("speaker-1")
   api.desiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor"] }))
-  await until(() => api.writeCounts().servicebgpstatuses.retries >= 3, "asked again and again")
+  await until(() => api.writeCounts().servicebgpstatuses.retries >= 3, "repeated retries")
   t.deepEqual(custom(server, "ServiceBGPStatus"), [])
   server.chaos.errorRate = 0
   await until(() => show(server, "ServiceBGPStatus") === "shop/web@node-1 tor", "written")

@@ -199,7 +199,7 @@ test("after a request without an answer the next one has a new connection", asyn
   t.true((await renew(30_000)).ok)
   gate.silence()
   t.false((await renew(200)).ok)
-  t.true((await renew(9_000)).ok, "before pings could tell that the server is gone")
+  t.true((await renew(9_000)).ok, "before pings could detect that the server is gone")
   t.is(gate.connections, 2)
   await cluster.close()
   gate.close()

@@ -13,7 +13,7 @@ async function start(t: ExecutionContext) {
   const post = async (path: string, body: unknown, contentType = "application/json"): Promise<WebhookResponse> => {
     const text = typeof body === "string" ? body : JSON.stringify(body)
     const answer = await answering.answer({ method: "POST", path, contentType, body: text })
-    if (answer === undefined) throw new Error(`nobody answers at ${path}`)
+    if (answer === undefined) throw new Error(`no handler at ${path}`)
     return answer
   }
   return { server, log, answering, post }

@@ -48,7 +48,7 @@ for (const kind of kinds) {
       if (operation === "CREATE") {
         const text = "resource must be created in metallb-system namespace"
         t.deepEqual(elsewhere, { review: { decision: "denied", text } })
-      } else t.deepEqual(elsewhere, here, "only creation looks at the namespace")
+      } else t.deepEqual(elsewhere, here, "only creation checks the namespace")
     })
   }
 }
@@ -149,7 +149,7 @@ const rows: readonly Row[] = [
     undefined,
   ],
   [
-    "a peer with two passwords: one of them is not looked at",
+    "a peer with two passwords: one of them is ignored",
     "BGPPeer",
     peerNamed("p", { ...peer, password: "a", passwordSecret: { name: "b" } }),
     {},
@@ -163,7 +163,7 @@ const rows: readonly Row[] = [
     'parsing peer old invalid BGPPeer address "nowhere"',
   ],
   [
-    "a peer that mends the wrong one",
+    "a peer that repairs the wrong one",
     "BGPPeer",
     peerNamed("old", peer),
     { peers: [peerNamed("old", { ...peer, peerAddress: "nowhere" })] },

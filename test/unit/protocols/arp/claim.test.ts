@@ -15,7 +15,7 @@ const rows: readonly [name: string, frame: Uint8Array, expected: string][] = [
   ["a question", bytes(captured.request), "not-gratuitous"],
   ["our announcement, request", gratuitousFrames(a, vip)[0], "10.9.0.100 02:00:00:00:00:0a gratuitous"],
   ["our announcement, reply", gratuitousFrames(a, vip)[1], "10.9.0.100 02:00:00:00:00:0a gratuitous"],
-  ["nobody's address", gratuitousFrames(a, ip("0.0.0.0"))[0], "probe"],
+  ["an unspecified address", gratuitousFrames(a, ip("0.0.0.0"))[0], "probe"],
   ["cut off", bytes(captured.reply).subarray(0, 30), "truncated"],
   ["another EtherType", withByte(bytes(captured.reply), 13, 0xdd), "ether-type"],
   ["another operation", withByte(bytes(captured.reply), 21, 8), "operation"],

@@ -92,13 +92,13 @@ const drops: readonly [name: string, frame: Uint8Array, verdict: ArpVerdict][] =
   ["a frame of our own, come back", ownFrame(6), { decision: "drop", reason: "own-frame" }],
   ["another's frame in our name", ownFrame(22), { decision: "drop", reason: "own-frame" }],
   [
-    "a sender that is everybody",
+    "a broadcast sender",
     lying(0xff),
     { decision: "drop", reason: "group-sender", senderMac: new Uint8Array(6).fill(0xff) },
   ],
-  ["a sender that is nobody", lying(0), { decision: "drop", reason: "group-sender", senderMac: new Uint8Array(6) }],
+  ["an all-zero sender", lying(0), { decision: "drop", reason: "group-sender", senderMac: new Uint8Array(6) }],
   [
-    "an address of somebody else",
+    "an address that is not announced",
     request("10.9.0.9"),
     { decision: "drop", reason: "announce-ip", target: ip("10.9.0.9") },
   ],

@@ -221,7 +221,7 @@ test("§6.8.3: a shorter TX interval applies at once, and a shorter RX interval 
   t.is(detectionTimeUs(run(result.session, receive("up", { final: true })).session), 5 * 150_000)
 })
 
-test("§6.5: a change during a Poll Sequence begins another", (t) => {
+test("§6.5: a change during a Poll Sequence starts another", (t) => {
   const change = (requiredMinRxUs: number): Event => ({ kind: "settings", settings: { ...settings, requiredMinRxUs } })
   const twice = run(up(), change(200_000), change(300_000), receive("up", { final: true }), expire("transmit"))
   t.deepEqual(twice.did, [`send up P diag 0 tx 50 rx 300 to ${theirs}`, "transmit in 50"])
@@ -268,14 +268,14 @@ test("§6.8.5: echoes that fail to return end the session, once one has returned
   t.deepEqual(run(active, expire("echo")).did, ["echo 2", "echo in 20"])
   const returned = run(active, { kind: "echo-received", sequence: active.echo.sequence })
   t.deepEqual(returned.did, ["echo-detect in 60"])
-  t.deepEqual(run(active, { kind: "echo-received", sequence: 12345 }).did, [], "none of ours")
+  t.deepEqual(run(active, { kind: "echo-received", sequence: 12345 }).did, [], "a foreign Echo packet")
   const lost = run(returned.session, expire("echo-detect"))
   t.deepEqual(lost.did.slice(0, 2), ["up -> down", `send down diag 2 tx 1000 rx 60 to ${theirs}`])
   const again = run(lost.session, receive("down", offer), receive("up", offer))
   t.true(again.did.includes("echo-detect in 60"), "it has worked before, so its absence means something from the start")
 })
 
-test("echo mode off and on again: echoes have to return anew before their absence ends the session", (t) => {
+test("after echo mode is re-enabled, an Echo packet must return before their absence ends the session", (t) => {
   const offer = { requiredMinEchoRxUs: 20_000 }
   const active = up({ echoIntervalUs: 20_000 }, offer)
   const proven = run(active, { kind: "echo-received", sequence: active.echo.sequence }).session

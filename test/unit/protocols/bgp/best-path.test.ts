@@ -25,7 +25,7 @@ const by = (peer: string, route: Partial<InRoute> = {}, more: Partial<PathCandid
 const through = (...asns: number[]): InRoute["asPath"] => [{ type: "sequence", asns }]
 
 for (const [rule, candidates, want] of [
-  ["nobody has it", [], []],
+  ["no peer has it", [], []],
   ["LOCAL_PREF before all", [by("a", { localPref: 101, asPath: through(1, 2, 3) }), by("b")], ["a"]],
   ["then the AS path", [by("a", { asPath: through(1, 2) }), by("b", { asPath: through(3), origin: "egp" })], ["b"]],
   [
@@ -36,7 +36,7 @@ for (const [rule, candidates, want] of [
   ["then the origin", [by("a", { origin: "incomplete" }), by("b", { origin: "egp", med: 9 })], ["b"]],
   ["then MED, of the same neighbour", [by("a", { med: 10 }), by("b", { med: 5 })], ["b"]],
   [
-    "MED of another neighbour says nothing",
+    "MED is not compared across neighbours",
     [by("a", { med: 10 }), by("b", { med: 5, asPath: through(7) })],
     ["a", "b"],
   ],

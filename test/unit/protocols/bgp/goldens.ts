@@ -177,7 +177,7 @@ export const recorded: readonly Golden[] = [
     hex: `${marker}00170200000000`,
   },
   {
-    name: "BIRD: Cease with the operator's words",
+    name: "BIRD: Cease with a Shutdown Communication",
     fourOctet: true,
     message: {
       kind: "notification",

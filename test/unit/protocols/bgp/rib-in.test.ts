@@ -90,7 +90,7 @@ test("UPDATEs add, replace and withdraw routes", (t) => {
     everything,
     context,
   )
-  t.like(rib.routes.get("10.0.0.0/8"), { med: 7, localPref: 100 }, "LOCAL_PREF of an external peer is not ours")
+  t.like(rib.routes.get("10.0.0.0/8"), { med: 7, localPref: 100 }, "LOCAL_PREF of an external peer is ignored")
   t.true(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).changed)
   t.deepEqual([...rib.routes.keys()], ["0.0.0.0/0"])
   t.false(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).changed)

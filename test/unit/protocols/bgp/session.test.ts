@@ -371,7 +371,7 @@ const openChecks: readonly [
 ][] = [
   ["§6.2 Bad Peer AS", buildOpen(65001, 30, ip("192.0.2.2")), {}, "2/2", "unexpected peer ASN 65001, want 64513"],
   [
-    "RFC 6793 §4.1: the capability says the real AS number",
+    "RFC 6793 §4.1: the capability has the real AS number",
     buildOpen(4200000001, 30, ip("192.0.2.2")),
     { peerASN: 23456 },
     "2/2",

@@ -74,7 +74,7 @@ const drops: readonly [
   verdict: NdpVerdict,
 ][] = [
   [
-    "no address of ours",
+    "an address that is not announced",
     solicitation,
     ours,
     answers({}),

@@ -38,7 +38,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata: {name: metallb-{{ $of }}}
 ---
-# Broader than MetalLB's: rights are not what this chart is for.
+# Broader than MetalLB's: this chart does not test permissions.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: "metallb:{{ $of }}"}
@@ -51,7 +51,7 @@ metadata: {name: "metallb:{{ $of }}"}
 rules: [{apiGroups: ["*"], resources: ["*"], verbs: ["*"]}]
 {{- end }}
 ---
-# One of frr-k8s' definitions, with which Helm would delete what people wrote themselves.
+# A CRD of frr-k8s. If Helm deleted it, the users' own objects would be deleted too.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: frrconfigurations.frrk8s.metallb.io}
