@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { addressBytes } from "./ip-address.ts"
 import { assembleBpf, type BpfInstruction } from "./packet-filters.ts"
 
@@ -20,18 +21,11 @@ interface LabeledInstruction {
 }
 
 const load = { word: 0x20, halfWord: 0x28, byte: 0x30, halfWordBehindHeader: 0x48 } as const
-const at = (size: keyof typeof load, operand: number, name?: string): LabeledInstruction => ({
-  code: load[size],
-  operand,
-  ...(name !== undefined && { name }),
-})
+const at = (size: keyof typeof load, operand: number, name?: string): LabeledInstruction =>
+  omitUndefined({ code: load[size], operand, name })
 const headerLength: LabeledInstruction = { code: 0xb1, operand: 14 }
-const ifEqual = (operand: number, yes?: string, no?: string): LabeledInstruction => ({
-  code: 0x15,
-  operand,
-  ...(yes !== undefined && { yes }),
-  ...(no !== undefined && { no }),
-})
+const ifEqual = (operand: number, yes?: string, no?: string): LabeledInstruction =>
+  omitUndefined({ code: 0x15, operand, yes, no })
 const end: readonly LabeledInstruction[] = [
   { name: "refuse", code: 0x06, operand: 0 },
   { name: "accept", code: 0x06, operand: 0x40000 },

@@ -47,10 +47,7 @@ export const errno = {
   invalid: -22,
   tooManyFiles: -24,
   messageSize: -90,
-  netDown: -100,
   noProtocolOption: -92,
-  addressNotAvailable: -99,
-  noBuffers: -105,
 } as const
 
 export const netlinkRoute = 0
@@ -72,7 +69,6 @@ export const netlinkType = {
   delLink: 17,
   getLink: 18,
   newAddress: 20,
-  delAddress: 21,
   getAddress: 22,
   newRoute: 24,
   delRoute: 25,

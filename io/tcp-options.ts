@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { addressBytes } from "./ip-address.ts"
 import { errno, family, ipOption, ipv6Option, level, socketOption, tcpOption } from "./linux.ts"
 import { done, type SyscallResult, plainSyscallFailure, type SystemError } from "./outcome.ts"
@@ -116,10 +117,7 @@ export function listenerKeys(fd: number): (peer: string, key: Pick<TcpOptions, K
       const set = addAuthenticationKey(fd, peer, authentication, "listening")
       if (!set.ok) return set
     }
-    known.set(peer, {
-      ...(md5Password !== undefined && { md5Password }),
-      ...(authentication !== undefined && { authentication }),
-    })
+    known.set(peer, omitUndefined({ md5Password, authentication }))
     return done
   }
 }

@@ -24,6 +24,12 @@ export function parseIp(text: string): Ip | undefined {
 /** Returns the IP family of an address. */
 export const familyOf = (ip: Ip): Family => (ip.includes(":") ? "ipv6" : "ipv4")
 
+/** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6). The text must be canonical. */
+export const isIpv6LinkLocal = (address: string): boolean => /^fe[89ab]/.test(address)
+
+/** Returns true for an address in fe80::/10 or 169.254.0.0/16 (RFC 3927). */
+export const isLinkLocal = (ip: Ip): boolean => isIpv6LinkLocal(ip) || ip.startsWith("169.254.")
+
 /** Converts an address to an unsigned integer of 32 or 128 bits. */
 export function ipToNumber(ip: Ip): bigint {
   return parseAny(ip, { validate: false }).number

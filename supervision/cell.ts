@@ -1,4 +1,5 @@
 import { Actor as NactActor } from "nact/lib/actor.js"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, Exit, MailboxLimits, Restart } from "./actor.ts"
 import { ActorContext } from "./context.ts"
 import { describeThrown } from "./describe.ts"
@@ -136,7 +137,7 @@ export class ActorCell extends NactActor implements Runnable {
     const before = this.phase
     this.phase = "stopping"
     this.stopped = true
-    this.exit = { path: this.location || "/", uid: this.uid, reason, ...(error === undefined ? {} : { error }) }
+    this.exit = omitUndefined({ path: this.location || "/", uid: this.uid, reason, error })
     this.context.ending()
     this.mailbox.drain((message) => this.kernel.deadLetter(this.ref(), message, "stopped"))
     if (reason === "crash") {

@@ -1,4 +1,5 @@
 import { Worker } from "node:worker_threads"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Exit, Restart, ThreadSpec } from "./actor.ts"
 import { ActorCell, isPromise, type ResolvedChildSpec } from "./cell.ts"
 import { describeThrown } from "./describe.ts"
@@ -294,12 +295,12 @@ class ThreadHost {
     this.#cancelTimer?.()
     this.#cancelTerminateTimeout?.()
     const error = this.#ended === undefined ? (this.#reason ?? fallback) : this.#ended.error
-    const exit: Exit = {
+    const exit: Exit = omitUndefined({
       path: cell.location,
       uid: cell.uid,
       reason: this.#ended?.reason ?? "crash",
-      ...(error === undefined ? {} : { error }),
-    }
+      error,
+    })
     this.#exit = exit
     if (this.#kernel.threads.get(cell.location) === this.link) this.#kernel.threads.delete(cell.location)
     this.#kernel.retire(cell.uid)

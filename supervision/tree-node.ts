@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ActorCell, ResolvedChildSpec } from "./cell.ts"
 import type { TreeNode } from "./introspection.ts"
 import { defaultMailboxLimits } from "./mailbox.ts"
@@ -15,7 +16,7 @@ export async function snapshotActor(
     else children.push(Promise.resolve(restartingNode(cell, spec, restarts, lastError)))
   }
   const { mailbox } = cell
-  return {
+  return omitUndefined({
     path: cell.location === "" ? "/" : cell.location,
     kind: cell.spec.actor.kind,
     thread: cell.kernel.thread,
@@ -24,9 +25,9 @@ export async function snapshotActor(
     mailbox: { length: mailbox.length, capacity: mailbox.capacity, refused: mailbox.refused },
     handled: cell.handled,
     restarts,
-    ...(lastError === undefined ? {} : { lastError }),
+    lastError,
     children: await Promise.all(children),
-  }
+  })
 }
 
 const statusOf = {
@@ -44,7 +45,7 @@ function restartingNode(
   restarts: number,
   lastError: string | undefined,
 ): TreeNode {
-  return {
+  return omitUndefined({
     path: `${parent.location}/${spec.id}`,
     kind: spec.actor.kind,
     thread: parent.kernel.thread,
@@ -53,7 +54,7 @@ function restartingNode(
     mailbox: { length: 0, capacity: (spec.mailbox ?? defaultMailboxLimits).capacity, refused: 0 },
     handled: 0,
     restarts,
-    ...(lastError === undefined ? {} : { lastError }),
+    lastError,
     children: [],
-  }
+  })
 }

@@ -1,6 +1,6 @@
 import type { Settings } from "../../protocols/bfd/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
+import { familyOf, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { BfdProfile, DesiredBfdSession } from "./messages.ts"
 
@@ -60,7 +60,8 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
       `local address ${JSON.stringify(desired.local)} of the BFD session is not an address in the family of peer ${peer}`,
     )
   }
-  if (isLinkLocal(peer) && desired.interface === undefined) return err(`link-local BFD peer ${peer} needs an interface`)
+  if (isIpv6LinkLocal(peer) && desired.interface === undefined)
+    return err(`link-local BFD peer ${peer} needs an interface`)
   const withoutEcho = checkEchoSupport(profile, multihop, peer)
   const echo = profile.echoMode === true && withoutEcho === undefined
   return ok(
@@ -85,5 +86,3 @@ function checkEchoSupport({ echoMode }: BfdProfile, multihop: boolean, peer: Ip)
   if (multihop) return "echo mode is not supported on multihop sessions (RFC 5883)"
   return familyOf(peer) === "ipv6" ? "echo mode is for IPv4 only" : undefined
 }
-
-const isLinkLocal = (ip: Ip): boolean => /^fe[89ab]/.test(ip)

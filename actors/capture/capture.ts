@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixAround, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
@@ -101,7 +102,7 @@ export const framesActor: Actor<FramesConfig, FramesState, FramesMessage> = {
 function flush(capture: Capture, nowMs: number): Captured {
   const { frames, dropped, problem, sockets } = capture
   Object.assign(capture, { polledAtMs: nowMs, frames: [], bytes: 0, dropped: 0 })
-  return { kind: "captured", frames, dropped, interfaces: sockets.length, ...(problem !== undefined && { problem }) }
+  return omitUndefined({ kind: "captured", frames, dropped, interfaces: sockets.length, problem })
 }
 
 function startCapture(address: string, { gossip }: FramesConfig, { environment }: Context<FramesMessage>): Capture {

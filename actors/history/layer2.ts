@@ -1,4 +1,5 @@
 import { describeCause } from "../../cluster/liveness/judge.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 
@@ -18,7 +19,7 @@ export function layer2Entry({ atMs, interface: name, event }: Layer2Event): Hist
       const observation =
         mac === undefined ? "no takeover was observed" : `${to ?? "the new leader"} announced it from ${mac}`
       const reasons = `on ${name}, ${observation} after ${Math.round(afterMs)} ms`
-      return { atMs, what: "handed-over", ips: [ip], ...(to !== undefined && { to }), reasons }
+      return omitUndefined({ atMs, what: "handed-over", ips: [ip], to, reasons })
     }
     case "conflict": {
       const { ip, mac, answer } = event

@@ -1,5 +1,5 @@
 import { formatMac, sameBytes } from "../../protocols/ethernet/mac.ts"
-import { type Ip, parseIp } from "../../protocols/ip.ts"
+import { type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { linkLocalOf } from "../../protocols/ndp/link-local.ts"
 import type { ProbeLink, ProbeContext } from "./context.ts"
 import { ownAddress, resolveMac } from "./resolver.ts"
@@ -31,7 +31,7 @@ export async function findAlternateSource(
   const neighbours = host.neighbours(maxNeighbours)
   const known = neighbours.ok
     ? neighbours.value.find(
-        (one) => one.interfaceIndex === link.index && sameBytes(one.mac, mac) && /^fe[89ab]/.test(one.address),
+        (one) => one.interfaceIndex === link.index && sameBytes(one.mac, mac) && isIpv6LinkLocal(one.address),
       )
     : undefined
   const destination = parseIp(known?.address ?? "") ?? linkLocalOf(mac)

@@ -1,7 +1,7 @@
 import type { ProbeResult } from "../../diagnosis/observations.ts"
 import { parseMac } from "../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
+import { type Family, familyOf, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { SessionReport } from "../session/messages.ts"
 import { probeError, type ProbeLink, type ProbeContext, systemError, succeed } from "./context.ts"
 import { ownAddress, resolveMac } from "./resolver.ts"
@@ -58,4 +58,4 @@ export const sourceOn = (link: ProbeLink, family: Family, near: Ip): Ip | undefi
   link.addresses
     .filter(({ tentative }) => !tentative)
     .flatMap(({ address }) => parseIp(address) ?? [])
-    .find((ip) => familyOf(ip) === family && !/^fe[89ab]/.test(ip))
+    .find((ip) => familyOf(ip) === family && !isIpv6LinkLocal(ip))

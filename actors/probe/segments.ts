@@ -1,4 +1,4 @@
-import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
+import { type Family, familyOf, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { ProbeLink } from "./context.ts"
 import type { AnnouncingNode } from "./messages.ts"
 import { ownAddress } from "./resolver.ts"
@@ -26,7 +26,7 @@ export function linksFor(
   if (leader === undefined) return []
   const shared = named.filter((link) => leaderOn(link, family, leader) !== undefined)
   if (leader.interfaces !== undefined || shared.length === 0) return named.slice(0, maxLinks)
-  const unnumbered = named.filter(({ addresses }) => addresses.every((own) => /^fe[89ab]/.test(own.address)))
+  const unnumbered = named.filter(({ addresses }) => addresses.every((own) => isIpv6LinkLocal(own.address)))
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
+import { isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KernelRoute, KernelRule, RoutingChange, RoutingPort } from "../../supervision/environment.ts"
@@ -152,7 +153,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
 function createResolver(routing: RoutingPort): NextHopResolver {
   const known = new Map<string, ReturnType<NextHopResolver>>()
   return (nextHop, device) => {
-    const linkLocal = /^fe[89ab]/.test(nextHop)
+    const linkLocal = isIpv6LinkLocal(nextHop)
     const key = linkLocal ? `${nextHop}%${device}` : nextHop
     const before = known.get(key)
     if (before !== undefined) return before

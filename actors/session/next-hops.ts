@@ -1,6 +1,6 @@
 import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
 import type { NextHop } from "../../protocols/bgp/rib-out.ts"
-import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
+import { type Family, familyOf, type Ip, parseIp, isLinkLocal } from "../../protocols/ip.ts"
 import { prefixAround } from "../../protocols/prefix.ts"
 import type { SessionSettings } from "./messages.ts"
 import { sessionFamilies } from "./offer.ts"
@@ -77,8 +77,6 @@ function isOnLink(local: Ip, peer: string): boolean {
     familyOf(ip) === "ipv6" && familyOf(local) === "ipv6" && prefixAround(ip, 64).text === prefixAround(local, 64).text
   )
 }
-
-const isLinkLocal = (ip: Ip): boolean => (familyOf(ip) === "ipv6" ? /^fe[89ab]/.test(ip) : ip.startsWith("169.254."))
 
 /** Returns the interface's addresses, without loopback addresses. */
 const addresses = ({ interfaceAddresses }: Facts): readonly Ip[] =>

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { findConflictingClaim } from "./claims.ts"
@@ -116,7 +117,7 @@ function release(state: WitnessState): WitnessState {
 function buildRequests({ announced, epochs, released }: WitnessState): readonly WitnessRequest[] {
   const claims = announced.claim.slice(0, maxClaims).map((ip): WitnessRequest => {
     const epoch = epochs.get(ip)
-    return { ip, what: { kind: "claim", ...(epoch !== undefined && { epoch }) } }
+    return { ip, what: omitUndefined({ kind: "claim", epoch }) }
   })
   const watched = announced.watch.slice(0, maxClaims).map((ip): WitnessRequest => ({ ip, what: { kind: "watch" } }))
   return [...claims, ...watched, ...[...released].map((ip): WitnessRequest => ({ ip, what: { kind: "release" } }))]

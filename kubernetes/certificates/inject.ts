@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
 import type { Collection } from "../client/collections.ts"
-import type { ApiFailure } from "../client/failure.ts"
+import { type ApiFailure, isNotFound } from "../client/failure.ts"
 import { isObject, type JsonObject, listOf, objectAt } from "../client/json.ts"
 import { fieldManagerQuery } from "./secret.ts"
 
@@ -76,7 +76,7 @@ export async function injectCaBundle(
   const path = `${collection.path}/${name}`
   // A CRD's schema may contain int64 values that must survive the round trip.
   const got = await cluster.request({ verb: "get", path, resource, exact: true, signal })
-  if (!got.ok) return got.error.kind === "refused" && got.error.status === 404 ? ok("missing") : got
+  if (!got.ok) return isNotFound(got.error) ? ok("missing") : got
   const object = objectAt(got.value)
   const wanted = withBundle(object, Buffer.from(caCert).toString("base64"))
   if (wanted === undefined) return ok("no-webhook")

@@ -1,7 +1,7 @@
 import { SecretText } from "../../config/secret-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
-import type { ApiFailure } from "../client/failure.ts"
+import { type ApiFailure, isNotFound } from "../client/failure.ts"
 import { isObject, type JsonObject, objectAt, textOf } from "../client/json.ts"
 import type { Log } from "../client/log.ts"
 import { type Certificates, type SecretFile, secretFiles } from "./certificates.ts"
@@ -34,7 +34,7 @@ export async function ensureCertificates(
 ): Promise<Result<StoredCertificates, ApiFailure>> {
   const collection = `/api/v1/namespaces/${namespace}/secrets`
   const got = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
-  const missing = !got.ok && got.error.kind === "refused" && got.error.status === 404
+  const missing = !got.ok && isNotFound(got.error)
   if (!got.ok && !missing) return got
   const secret = got.ok ? objectAt(got.value) : undefined
   const pems = pemsOf(secret)

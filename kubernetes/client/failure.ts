@@ -16,6 +16,9 @@ export type ApiFailure =
 
 export const unreachable = (message: string): ApiFailure => ({ kind: "unreachable", message })
 
+/** Returns true if the API server responded with 404. */
+export const isNotFound = (error: ApiFailure): boolean => error.kind === "refused" && error.status === 404
+
 /** Converts a network or TLS exception to an `ApiFailure`. */
 export function transportFailure(server: string, thrown: unknown): ApiFailure {
   return unreachable(formatTransportError(server, thrown))

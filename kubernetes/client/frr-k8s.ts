@@ -7,7 +7,7 @@ import { parseIp } from "../../protocols/ip.ts"
 import type { Cluster } from "./cluster.ts"
 import { type Collection, frrK8s } from "./collections.ts"
 import type { Feed } from "./feed.ts"
-import type { ApiFailure } from "./failure.ts"
+import { type ApiFailure, isNotFound } from "./failure.ts"
 import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
@@ -65,7 +65,7 @@ export function frrK8sHost({
     if (desired === undefined) return { kind: "done", wrote: false }
     const { spec } = desired
     const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
-    if (!got.ok && !isMissing(got.error)) return refused(got.error)
+    if (!got.ok && !isNotFound(got.error)) return refused(got.error)
     const present = got.ok ? objectAt(got.value) : undefined
     if (spec === undefined) return present === undefined ? settled(false) : remove(present, signal)
     if (present !== undefined) follow()
@@ -84,7 +84,7 @@ export function frrK8sHost({
       follow()
       return settled(true)
     }
-    if (present !== undefined || !isMissing(written.error)) return refused(written.error)
+    if (present !== undefined || !isNotFound(written.error)) return refused(written.error)
     const missing = `the cluster has no ${kind} (${apiVersion}) in namespace ${namespace}: install frr-k8s, or use the native BGP backend (METALLB_BGP_TYPE=native)`
     if (refusal !== missing) {
       refusal = missing
@@ -111,7 +111,7 @@ export function frrK8sHost({
     const preconditions = { uid: uidOf(present), resourceVersion: versionOf(present) }
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions }
     const deleted = await cluster.request({ verb: "delete", path: `${path}/${name}`, resource, body, signal })
-    return deleted.ok || isMissing(deleted.error) ? settled(true) : refused(deleted.error)
+    return deleted.ok || isNotFound(deleted.error) ? settled(true) : refused(deleted.error)
   }
 
   function follow(): void {
@@ -182,8 +182,6 @@ export function frrK8sHost({
     },
   }
 }
-
-const isMissing = (error: ApiFailure): boolean => error.kind === "refused" && error.status === 404
 
 interface NodeState {
   readonly announced: ReadonlySet<string>

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
-import type { ApiFailure } from "./failure.ts"
+import { type ApiFailure, isNotFound } from "./failure.ts"
 import { type JsonObject, objectAt } from "./json.ts"
 import { claimedSpec, type LeaseRecord, leaseRecord, releasedSpec } from "./lease-record.ts"
 import type { Log } from "./log.ts"
@@ -230,9 +230,7 @@ class Election {
     const current = await this.#request("get", undefined, signal)
     if (!current.ok) {
       const { error } = current
-      return error.kind === "refused" && error.status === 404
-        ? this.#claim(undefined, signal)
-        : { kind: "failed", error }
+      return isNotFound(error) ? this.#claim(undefined, signal) : { kind: "failed", error }
     }
     const { record, sinceMs } = current.value
     const isHeld = record.holder !== "" && this.#time.monotonicMs() < sinceMs + record.durationMs

@@ -2,6 +2,7 @@ import { matchesSelector } from "../../config/selector.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Cluster } from "./cluster.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
+import { isNotFound } from "./failure.ts"
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
@@ -89,8 +90,7 @@ export function createPodReadinessWriter(
       const written = await Promise.all(changes.slice(i, i + maxParallelWrites).map((one) => write(one, signal)))
       for (const response of written) {
         // A Pod that is gone needs no condition.
-        if (!response.ok && !(response.error.kind === "refused" && response.error.status === 404))
-          return toReconcileResult(response.error)
+        if (!response.ok && !isNotFound(response.error)) return toReconcileResult(response.error)
       }
     }
     return { kind: "done", wrote: changes.length > 0 }

@@ -1,6 +1,7 @@
 import type { PoolStatus } from "../../config/cluster-api.ts"
 import type { Cluster } from "./cluster.ts"
 import { metallbCollection } from "./collections.ts"
+import { isNotFound } from "./failure.ts"
 import { type JsonObject, objectAt, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
@@ -27,7 +28,7 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
     const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, exact: true, signal })
     if (!got.ok) {
       // If the pool is recreated, the watch requeues it.
-      const gone = got.error.kind === "refused" && got.error.status === 404
+      const gone = isNotFound(got.error)
       return gone ? { kind: "done", wrote: false } : toReconcileResult(got.error)
     }
     const pool = objectAt(got.value)

@@ -4,7 +4,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, metallbCollection } from "./collections.ts"
-import type { ApiFailure } from "./failure.ts"
+import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Feed } from "./feed.ts"
 import { type JsonObject, objectAt, textOf } from "./json.ts"
 import type { Log } from "./log.ts"
@@ -95,7 +95,7 @@ export function createServiceStatusWriter({
       if (time.monotonicMs() - readMs < watchLagMs) continue
       const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
       if (got.ok) remember(service, got.value)
-      else if (got.error.kind === "refused" && got.error.status === 404) forgetWritten(service, name)
+      else if (isNotFound(got.error)) forgetWritten(service, name)
       else return got
     }
     return ok(undefined)

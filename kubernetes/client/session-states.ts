@@ -6,7 +6,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, sessionStateCollection } from "./collections.ts"
-import type { ApiFailure } from "./failure.ts"
+import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Feed } from "./feed.ts"
 import { type JsonObject, objectAt, textMap } from "./json.ts"
 import type { Log } from "./log.ts"
@@ -75,7 +75,7 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
 
   async function ensureExists({ name, wanted, owner, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
     const got = await send({ verb: "get", path: `${path}/${name}`, resource })
-    if (got.ok || !isMissing(got.error)) return got
+    if (got.ok || !isNotFound(got.error)) return got
     const metadata: JsonObject = omitUndefined({
       name,
       namespace,
@@ -120,7 +120,7 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
     if (cached === undefined) return ok(undefined)
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid: uidOf(cached) } }
     const deleted = await send({ verb: "delete", path: `${path}/${name}`, resource, body })
-    return deleted.ok || isMissing(deleted.error) ? ok(undefined) : deleted
+    return deleted.ok || isNotFound(deleted.error) ? ok(undefined) : deleted
   }
 
   function start(nodeName: string): Feed<JsonObject> {
@@ -153,7 +153,6 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
   }
 }
 
-const isMissing = (error: ApiFailure): boolean => error.kind === "refused" && error.status === 404
 const nameIn = (key: string): string => key.slice(key.indexOf("/") + 1)
 
 /** Returns the fields that the reconciler repairs. */

@@ -1,4 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { isNotFound } from "./failure.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
@@ -50,7 +51,7 @@ export function createReportWriter<Report extends { readonly nodeName: string }>
     const response = await (isUrgent ? hedge(send, time, signal) : send(signal))
     if (response.ok) return { kind: "done", wrote: true }
     const { error } = response
-    if (error.kind === "refused" && error.status === 404)
+    if (isNotFound(error))
       return { kind: "failed", reason: `the cluster has no ${kind}: apply deploy/crds`, lasting: true }
     return toReconcileResult(error)
   }

@@ -1,4 +1,4 @@
-import type { Ip } from "../ip.ts"
+import { type Ip, isLinkLocal } from "../ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../prefix.ts"
 
 const prefixes = (...texts: readonly string[]): readonly Prefix[] =>
@@ -22,5 +22,3 @@ export const isMartianPrefix = ({ address, length, family }: Prefix): boolean =>
 /** Returns true for an unroutable NEXT_HOP (RFC 4271 §6.3). Link-local is allowed. */
 export const isMartianNextHop = (hop: Ip): boolean =>
   !isLinkLocal(hop) && notRouted.some((one) => prefixContains(one, hop))
-
-const isLinkLocal = (ip: Ip): boolean => /^fe[89ab]/.test(ip) || ip.startsWith("169.254.")

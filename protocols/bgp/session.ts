@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Family, familyOf, type Ip } from "../ip.ts"
 import { familyFrom } from "./family.ts"
 import { ceaseSubcode, errorCode, fsmSubcode, refreshSubtype } from "./iana.ts"
@@ -174,7 +175,7 @@ const connected = {
       random,
     ),
   "tcp-closed": (session, { error }, random) =>
-    closeAndRetry(session, "idle", { kind: "connection-lost", ...(error === undefined ? {} : { error }) }, random),
+    closeAndRetry(session, "idle", omitUndefined({ kind: "connection-lost", error }), random),
   // RFC 4271 §6: a NOTIFICATION is never answered.
   notification: (session, event, random) =>
     closeAndRetry(session, "idle", { kind: "notification-received", notification: event.notification }, random),
@@ -232,7 +233,7 @@ const table: Table = {
     "stable-timer": ignore,
     // RFC 4271 §8.2.2, event 18: back to Active, unlike in the later states.
     "tcp-closed": (session, { error }, random) =>
-      closeAndRetry(session, "active", { kind: "connection-lost", ...(error === undefined ? {} : { error }) }, random),
+      closeAndRetry(session, "active", omitUndefined({ kind: "connection-lost", error }), random),
     open: (session, { open }, random) => {
       const verdict = acceptOpen(open, {
         ...session.config,
@@ -285,12 +286,8 @@ const table: Table = {
 const stableTimer: Effect = { kind: "set-timer", timer: "stable", afterMs: stableMs }
 const sendKeepalive: Effect = { kind: "send", message: { kind: "keepalive" } }
 
-const changed = (from: Session, to: Session, why?: SessionDownReason): Effect => ({
-  kind: "state-changed",
-  from: from.state,
-  to: to.state,
-  ...(why === undefined ? {} : { why }),
-})
+const changed = (from: Session, to: Session, why?: SessionDownReason): Effect =>
+  omitUndefined({ kind: "state-changed", from: from.state, to: to.state, why })
 
 function connect(session: Session): Step {
   if (session.config.passive === true) return wait(session)
