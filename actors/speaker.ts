@@ -47,7 +47,7 @@ export interface SpeakerConfig {
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
   /** The settings of fast fail-over and conflict detection, which need gossip. Absent if both are off. */
-  readonly wire?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
+  readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
   /** An out-of-band store that detects split brains. Absent if none is configured. */
   readonly witness?: { readonly store: WitnessStore; readonly onSplit: SplitBrainAction }
   /** The ports on which other nodes are probed. Needs gossip. Absent if nodes are not probed. */
@@ -91,7 +91,7 @@ type Message =
   | { readonly kind: "peers-started" }
   | { readonly kind: "reports-started" }
   | { readonly kind: "api-started" }
-  | { readonly kind: "api-gone" }
+  | { readonly kind: "api-exited" }
   | { readonly kind: "accepted"; readonly snapshot: Snapshot }
   | Layer2Table
   | PeersUpdate
@@ -189,7 +189,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         bgp,
         bfd,
         reports,
-        keeper: context.self,
+        stateHolder: context.self,
         secrets: config.frr?.secrets,
         history: config.history,
       }),
@@ -206,12 +206,12 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         peers,
         reports,
         history: config.history,
-        keeper: context.self,
+        stateHolder: context.self,
         witness: witness && config.witness && { ref: witness, onSplit: config.witness.onSplit },
         mode: config.frr?.mode,
         loadBalancerClass,
         ignoreExcludeLoadBalancer,
-        wire: config.wire,
+        livenessConfig: config.livenessConfig,
         settleMs: config.settleMs ?? 2000,
       }),
       // The initial list arrives at once, and a dropped object would be missing until it changes.
@@ -275,9 +275,9 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         if (state.api !== undefined) context.stop(state.api)
         return { ...state, api: spawnApi(state, context) }
       case "api-started":
-        if (state.api !== undefined) context.watch(state.api, () => ({ kind: "api-gone" }))
+        if (state.api !== undefined) context.watch(state.api, () => ({ kind: "api-exited" }))
         return state
-      case "api-gone":
+      case "api-exited":
         context.send(state.announcer, message)
         return state
       case "accepted":
@@ -303,7 +303,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       case "gossip-counters":
         if (state.gossip !== undefined) context.send(state.gossip, { kind: "counters", replyTo: message.replyTo })
         return state
-      case "ask":
+      case "run-probes":
         if (state.probe !== undefined) context.send(state.probe, message)
         return state
       case "shutdown":
@@ -397,7 +397,7 @@ function spawnApi({ config, announcer }: SpeakerState, context: Context<Message>
         services: true,
         endpoints: true,
         configuration: true,
-        passwordSecrets: config.frr?.secrets !== "only-there",
+        passwordSecrets: config.frr?.secrets !== "backend-only",
         nodes: true,
         ...(labelSelector === undefined ? {} : { speakerPods: { labelSelector } }),
       },
@@ -446,27 +446,31 @@ async function prepare(
   { config, gossip, layer2, announcer }: SpeakerState,
   context: Context<Message>,
 ): Promise<ShutdownPlan | undefined> {
-  if (config.wire !== undefined && gossip !== undefined) {
+  if (config.livenessConfig !== undefined && gossip !== undefined) {
     const make = (replyTo: ActorRef<ShutdownPlan>): AnnouncerCommand => ({ kind: "leave", replyTo })
     const prepared = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, make, prepareMs)
     if (prepared.ok) return prepared.value
   }
   // A later update must not reopen BGP sessions.
   context.stop(announcer)
-  if (config.wire !== undefined) context.send(layer2, { kind: "leaving" })
+  if (config.livenessConfig !== undefined) context.send(layer2, { kind: "leaving" })
   return undefined
 }
 
 async function handOver(
   { layer2 }: SpeakerState,
-  { followed, alone }: ShutdownPlan,
+  { followed, withoutSuccessor }: ShutdownPlan,
   leaveMs: number,
   context: Context<Message>,
 ): Promise<void> {
-  const where = { op: "shutdown", event: "handOver" }
-  if (alone.length > 0) {
-    const [service] = alone
-    context.log.warn("no other node can announce these services", { ...where, services: alone.length, service })
+  const logFields = { op: "shutdown", event: "handOver" }
+  if (withoutSuccessor.length > 0) {
+    const [service] = withoutSuccessor
+    context.log.warn("no other node can announce these services", {
+      ...logFields,
+      services: withoutSuccessor.length,
+      service,
+    })
   }
   if (followed === 0) return
   const { clock } = context.environment
@@ -476,9 +480,9 @@ async function handOver(
     (replyTo) => ({ kind: "await-hand-over", replyTo }),
     leaveMs,
   )
-  const tookMs = Math.round(clock.monotonicMs() - fromMs)
-  if (done.ok) context.log.info("addresses are handed over", { ...where, services: followed, tookMs })
-  else context.log.warn("the hand-over of some addresses timed out", { ...where, services: followed, tookMs })
+  const durationMs = Math.round(clock.monotonicMs() - fromMs)
+  if (done.ok) context.log.info("addresses are handed over", { ...logFields, services: followed, durationMs })
+  else context.log.warn("the hand-over of some addresses timed out", { ...logFields, services: followed, durationMs })
 }
 
 /** Closes BGP before BFD, because a router may treat the end of BFD as a path failure. */

@@ -3,7 +3,7 @@ import type { History } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
 import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
 import type { Daemon } from "./connect/daemons.ts"
-import { isAbout } from "../actors/history/entry.ts"
+import { mentionsAny } from "../actors/history/entry.ts"
 
 /** One daemon's history, with the times of request and response. */
 export interface HistoryResponse extends FetchedHistory {
@@ -39,9 +39,9 @@ export async function fetchHistories(daemons: readonly Daemon[], query: HistoryF
 /** Reads one daemon's history. Returns an error message if that fails. */
 export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions): Promise<HistoryResponse | string> {
   try {
-    if (query.about.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
-    const all = await fetchHistory(daemon.at, { ...query, about: [] })
-    const entries = all.history.entries.filter((entry) => isAbout(entry, query.about))
+    if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
+    const all = await fetchHistory(daemon.at, { ...query, subjects: [] })
+    const entries = all.history.entries.filter((entry) => mentionsAny(entry, query.subjects))
     return { daemon, ...all, history: { ...all.history, entries } }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown

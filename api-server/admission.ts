@@ -61,8 +61,8 @@ export function normalize(
     for (const half of ["spec", "status"]) {
       if (body[half] === null) delete body[half]
       else if (body[half] !== undefined && !isObject(body[half])) {
-        const what = `json: cannot unmarshal ${typeof body[half]} into Go struct field ${kind.kind}.${half}`
-        throw badRequest(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${what}`)
+        const problem = `json: cannot unmarshal ${typeof body[half]} into Go struct field ${kind.kind}.${half}`
+        throw badRequest(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${problem}`)
       }
     }
   }

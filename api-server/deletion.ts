@@ -32,7 +32,7 @@ export class Deletion {
     key: ObjectKey,
     options: DeleteOptions,
     dryRun: boolean,
-  ): { object: KubeObject; gone: boolean } {
+  ): { object: KubeObject; isRemoved: boolean } {
     const object = this.#store.get(key)
     if (object === undefined) throw notFound(kind, key.name)
     const { uid, resourceVersion } = object.metadata
@@ -46,7 +46,7 @@ export class Deletion {
     }
     if (isNamespace(kind) && permanent.has(key.name))
       throw forbidden(kind, key.name, "this namespace may not be deleted")
-    if (dryRun) return { object, gone: !this.held(kind, object) }
+    if (dryRun) return { object, isRemoved: !this.held(kind, object) }
     return this.#end(key, object, isNamespace(kind))
   }
 
@@ -87,11 +87,11 @@ export class Deletion {
     for (const { key, object } of this.#store.dump().objects) this.#index(key, undefined, object, false)
   }
 
-  #end(key: ObjectKey, object: KubeObject, namespace: boolean): { object: KubeObject; gone: boolean } {
+  #end(key: ObjectKey, object: KubeObject, namespace: boolean): { object: KubeObject; isRemoved: boolean } {
     if (!isHeld(object, namespace)) {
-      return { object: this.#store.remove(key) ?? object, gone: true }
+      return { object: this.#store.remove(key) ?? object, isRemoved: true }
     }
-    if (object.metadata.deletionTimestamp !== undefined) return { object, gone: false }
+    if (object.metadata.deletionTimestamp !== undefined) return { object, isRemoved: false }
     const deletionTimestamp = new Date(this.#nowMs()).toISOString().replace(/\.\d+Z$/, "Z")
     const { generation } = object.metadata
     const marked: KubeObject = {
@@ -104,7 +104,7 @@ export class Deletion {
       },
       ...(namespace ? { status: { ...object.status, phase: "Terminating" } } : {}),
     }
-    return { object: this.#store.put(key, marked), gone: false }
+    return { object: this.#store.put(key, marked), isRemoved: false }
   }
 
   #collectDependents(uid: string): void {
@@ -121,10 +121,10 @@ export class Deletion {
     return this.#store.hasUid(uid)
   }
 
-  #index(key: ObjectKey, old: KubeObject | undefined, object: KubeObject, gone: boolean): void {
+  #index(key: ObjectKey, old: KubeObject | undefined, object: KubeObject, isRemoved: boolean): void {
     const id = `${key.storageKey} ${key.namespace}/${key.name}`
     const before = old === undefined ? [] : ownersOf(old)
-    const now = gone ? [] : ownersOf(object)
+    const now = isRemoved ? [] : ownersOf(object)
     for (const owner of before) {
       if (now.includes(owner)) continue
       const keys = this.#dependents.get(owner)

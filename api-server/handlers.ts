@@ -181,8 +181,8 @@ export class ResourceHandlers {
     const { kind } = target
     const options = deleteOptions(call)
     const dryRun = target.dryRun || options.dryRun
-    const { object, gone } = this.#resources.delete({ ...target, dryRun }, options)
-    if (!gone || kind.rules.deleteReturnsObject === true) return this.#shown(call, 200, object)
+    const { object, isRemoved } = this.#resources.delete({ ...target, dryRun }, options)
+    if (!isRemoved || kind.rules.deleteReturnsObject === true) return this.#shown(call, 200, object)
     const { uid } = object.metadata
     const group = kind.group === "" ? {} : { group: kind.group }
     const details = { name: target.name, ...group, kind: kind.resource, uid }

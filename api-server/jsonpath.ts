@@ -60,12 +60,12 @@ function parse(expression: string): readonly Step[] | undefined {
   while (token.lastIndex < source.length) {
     const match = token.exec(source)
     if (match === null) return undefined
-    const [whole, name, index, single, double, where, operator, value] = match
+    const [whole, name, index, single, double, filterPath, operator, value] = match
     if (whole === "[*]" || name === "*") steps.push({ kind: "all" })
     else if (name !== undefined) steps.push({ kind: "field", name: name.replaceAll(/\\(.)/g, "$1") })
     else if (index !== undefined) steps.push({ kind: "index", index: Number(index) })
-    else if (where !== undefined) {
-      const path = parse(where)
+    else if (filterPath !== undefined) {
+      const path = parse(filterPath)
       if (path === undefined) return undefined
       steps.push({ kind: "where", path, operator: operator ?? "", value: literal(value ?? "") })
     } else steps.push({ kind: "field", name: single ?? double ?? "" })

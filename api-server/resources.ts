@@ -79,17 +79,17 @@ export class Resources {
   }
 
   /** Replaces or patches. `change` gets a copy of the present object in the request's version. */
-  update(target: RequestTarget, change: ObjectMutation, how: { readonly replace: boolean }): ObjectWriteResult {
+  update(target: RequestTarget, change: ObjectMutation, options: { readonly replace: boolean }): ObjectWriteResult {
     const { kind } = target
     const stored = this.#store.get(keyOf(target))
     if (stored === undefined) {
-      if (!how.replace || kind.rules.createOnUpdate !== true) throw notFound(kind, target.name)
+      if (!options.replace || kind.rules.createOnUpdate !== true) throw notFound(kind, target.name)
       return { object: this.create({ ...target, subresource: "" }, change({} as KubeObject)), created: true }
     }
     const old = toServedVersion(kind, stored)
     const { object, unknown } = normalize(kind, decodeBody(kind, change(copy(old))))
-    this.#report(target, unknown, how.replace ? undefined : object)
-    this.#checkIdentity(target, object, old, how.replace)
+    this.#report(target, unknown, options.replace ? undefined : object)
+    this.#checkIdentity(target, object, old, options.replace)
     copyImmutableMetadata(object.metadata, old.metadata)
     const base = { ...copy(kind.empty), ...old }
     const managedFields = updateManagedFields(base, object, this.#write(target))
@@ -138,7 +138,7 @@ export class Resources {
     return { object: this.#replace(target, stored, old, withManagedFields(object, managed)), created: false }
   }
 
-  delete(target: RequestTarget, options: DeleteOptions): { readonly object: KubeObject; readonly gone: boolean } {
+  delete(target: RequestTarget, options: DeleteOptions): { readonly object: KubeObject; readonly isRemoved: boolean } {
     const result = this.deletion.delete(target.kind, keyOf(target), options, target.dryRun)
     return { ...result, object: toServedVersion(target.kind, result.object) }
   }

@@ -160,12 +160,12 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
     maxWatches: options.maxWatches ?? 2000,
   }
   const listeners = await Promise.all(
-    options.listen.map(async (where) => {
+    options.listen.map(async (address) => {
       const listener = new ApiListener(shared)
-      if ("socket" in where) {
-        await unlink(where.socket).catch(() => undefined)
-        listener.server.listen(where.socket)
-      } else listener.server.listen(where.port ?? 0, where.host ?? "127.0.0.1")
+      if ("socket" in address) {
+        await unlink(address.socket).catch(() => undefined)
+        listener.server.listen(address.socket)
+      } else listener.server.listen(address.port ?? 0, address.host ?? "127.0.0.1")
       await once(listener.server, "listening")
       return listener
     }),

@@ -106,9 +106,9 @@ function relay(
   else if (before) {
     // Send the last matching state with the current revision.
     const { resourceVersion } = event.object.metadata
-    const seen = event.type === "DELETED" ? event.object : event.old
-    const metadata = { ...seen?.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) }
-    send("DELETED", { ...(seen ?? event.object), metadata })
+    const previous = event.type === "DELETED" ? event.object : event.old
+    const metadata = { ...previous?.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) }
+    send("DELETED", { ...(previous ?? event.object), metadata })
   }
 }
 

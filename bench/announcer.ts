@@ -14,7 +14,7 @@ const { services, rounds } = parseBenchOptions({ services: 10_000, rounds: 30 })
 const addressOf = (i: number): string => `10.${100 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}`
 const troupeMember = (name: string, state: Member["state"] = "alive"): Member => ({
   ...member(name, state),
-  mark: { version: nodeMetaVersion, macs: [`02:00:00:00:00:${name.charCodeAt(0).toString(16)}`] },
+  nodeMeta: { version: nodeMetaVersion, macs: [`02:00:00:00:00:${name.charCodeAt(0).toString(16)}`] },
 })
 
 async function cpuMs(work: () => Promise<unknown>): Promise<number> {
@@ -24,7 +24,7 @@ async function cpuMs(work: () => Promise<unknown>): Promise<number> {
   return (user + system) / 1000
 }
 
-const it = await speaker({ wire: { liveness: true, conflictPolicy: "defend" } })
+const it = await speaker({ livenessConfig: { liveness: true, conflictPolicy: "defend" } })
 await it.change((cluster) =>
   cluster.configure({ ...plain, pools: [poolNamed("first", { addresses: ["10.96.0.0/11"] })] }),
 )

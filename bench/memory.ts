@@ -77,7 +77,7 @@ async function installMetalLB(cluster: DevCluster, directory: string): Promise<v
   const tar = await layerTar([program("controller"), program("speaker")])
   const file = path.join(directory, "image.tar")
   await writeArchive(file, "bench.test/programs:tried", [
-    { platform, layers: [{ what: "programs", tar }], entrypoint: ["/speaker"], environment: [] },
+    { platform, layers: [{ description: "programs", tar }], entrypoint: ["/speaker"], environment: [] },
   ])
   for (const { name } of cluster.layout.nodes) {
     const first = firstProcess(cluster.processes.pid(name))
@@ -91,7 +91,7 @@ async function installMetalLB(cluster: DevCluster, directory: string): Promise<v
   await installTroupe(cluster, ...[...of("controller"), ...of("speaker"), ...root].flatMap((set) => ["--set", set]))
 }
 
-const cluster = await startCluster({ name: "memory", said: (line) => console.log(line) })
+const cluster = await startCluster({ name: "memory", onProgress: (line) => console.log(line) })
 try {
   await installTroupe(cluster)
   const started = await daemons(cluster)

@@ -14,14 +14,14 @@ export class ErrorCounter {
   }
 
   note(kind: string, nowMs: number, message: string, fields: Readonly<Record<string, unknown>>): void {
-    const seen = this.#kinds.get(kind) ?? { total: 0, unlogged: 0, loggedMs: -Infinity }
-    if (this.#kinds.size < MAX_KINDS) this.#kinds.set(kind, seen)
-    seen.total++
-    seen.unlogged++
-    if (nowMs - seen.loggedMs < PERIOD_MS) return
-    this.#log.warn(message, { component: "Memberlist", ...fields, times: seen.unlogged })
-    seen.unlogged = 0
-    seen.loggedMs = nowMs
+    const entry = this.#kinds.get(kind) ?? { total: 0, unlogged: 0, loggedMs: -Infinity }
+    if (this.#kinds.size < MAX_KINDS) this.#kinds.set(kind, entry)
+    entry.total++
+    entry.unlogged++
+    if (nowMs - entry.loggedMs < PERIOD_MS) return
+    this.#log.warn(message, { component: "Memberlist", ...fields, times: entry.unlogged })
+    entry.unlogged = 0
+    entry.loggedMs = nowMs
   }
 
   totals(): Record<string, number> {

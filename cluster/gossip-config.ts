@@ -24,7 +24,7 @@ export interface GossipConfig {
    */
   readonly silentUntilPeers?: boolean
   /** The initial node metadata. If absent, none is published, as in MetalLB. */
-  readonly mark?: NodeMeta
+  readonly nodeMeta?: NodeMeta
   /** Rings with different labels do not mix. At most 255 bytes of UTF-8. */
   readonly label?: string
 }
@@ -39,7 +39,7 @@ export interface ResolvedGossipConfig {
   readonly label: Uint8Array
   readonly settings: Settings
   readonly overheadBytes: number
-  readonly mark: NodeMeta | undefined
+  readonly nodeMeta: NodeMeta | undefined
   readonly silentUntilPeers: boolean
 }
 
@@ -80,7 +80,7 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
     label,
     settings,
     overheadBytes,
-    mark: config.mark,
+    nodeMeta: config.nodeMeta,
     silentUntilPeers: config.silentUntilPeers ?? false,
   })
 }

@@ -27,7 +27,7 @@ type Internal =
   | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: Endpoint; readonly number: number }
   | { readonly kind: "machine"; readonly event: Event }
   | { readonly kind: "stream-deadline"; readonly exchange: string }
-  | { readonly kind: "fault"; readonly what: string; readonly detail: string }
+  | { readonly kind: "error"; readonly reason: string; readonly detail: string }
   | { readonly kind: "listener-failed"; readonly error: NetworkError }
   | { readonly kind: "publish-members" }
 
@@ -44,16 +44,16 @@ interface GossipState {
   readonly listener: TcpListener
   readonly streams: Streams
   readonly ring: KnownRing
-  readonly spoken: PeerKeys
-  readonly tally: ErrorCounter
+  readonly peerKeys: PeerKeys
+  readonly errorCounter: ErrorCounter
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
-  readonly datagrams: { came: number; read: number }
+  readonly datagrams: { received: number; read: number }
   readonly secrets: readonly Uint8Array[]
   readonly keySubscriber: ActorRef<GossipKeys> | undefined
   readonly subscriber: ActorRef<Members> | undefined
   /** When the member list was last published. */
   readonly publishedMs: number
-  readonly leavers: readonly ActorRef<{ readonly kind: "left" }>[]
+  readonly leaveWaiters: readonly ActorRef<{ readonly kind: "left" }>[]
   /** Pending verification requests by ID. */
   readonly verifying: ReadonlyMap<string, VerifyRequest>
   readonly lastVerifyId: number
@@ -91,8 +91,8 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
       case "stream-deadline":
         state.streams.expire(message.exchange)
         return state
-      case "fault":
-        recordError(state, message.what, message.detail, context)
+      case "error":
+        recordError(state, message.reason, message.detail, context)
         return state
       case "listener-failed":
         throw new Error(`gossip: the TCP listener failed: ${message.error.message}`)
@@ -107,13 +107,13 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
         return publishMembers(state, context)
       case "leave":
         context.log.info("leaving memberlist cluster", { op: "shutdown" })
-        return advance({ ...state, leavers: [...state.leavers, message.replyTo] }, { kind: "leave" }, context)
-      case "mark":
-        return advance(state, { kind: "meta", meta: encodeNodeMeta(message.mark) }, context)
+        return advance({ ...state, leaveWaiters: [...state.leaveWaiters, message.replyTo] }, { kind: "leave" }, context)
+      case "node-meta":
+        return advance(state, { kind: "meta", meta: encodeNodeMeta(message.nodeMeta) }, context)
       case "keyring": {
         const active = message.keyring.active.flatMap(metallbKeys)
         state.security.keys = [...active, ...message.keyring.retired.flatMap(metallbKeys)]
-        state.spoken.replace(active)
+        state.peerKeys.replace(active)
         return publishKeys({ ...state, secrets: [...message.keyring.active, ...message.keyring.retired] }, context)
       }
       case "sync":
@@ -143,15 +143,15 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const inbound = { open: !config.silentUntilPeers }
   const dispatch = (event: Event) => context.send(self, { kind: "machine", event })
   const ring = new KnownRing()
-  const spoken = new PeerKeys(keys)
-  const tally = new ErrorCounter(log)
-  const datagrams = { came: 0, read: 0 }
+  const peerKeys = new PeerKeys(keys)
+  const errorCounter = new ErrorCounter(log)
+  const datagrams = { received: 0, read: 0 }
   const streams = new Streams({
     network: environment.network,
     security,
     compress: settings.enableCompression,
     sourceAddress: isUnspecified(config.bind.address) ? undefined : config.bind.address,
-    spoken,
+    peerKeys,
     sealing: (key) => sealing(config, key, context),
     inboundTimeoutMs: settings.tcpTimeoutMs,
     ring,
@@ -159,7 +159,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
       request: (exchange, message) => dispatch({ kind: "request", exchange, message }),
       reply: (exchange, message) => dispatch({ kind: "reply", exchange, message }),
       noReply: (exchange, reason) => dispatch({ kind: "no-reply", exchange, reason }),
-      fault: (what, detail) => context.send(self, { kind: "fault", what, detail }),
+      onError: (reason, detail) => context.send(self, { kind: "error", reason, detail }),
       deadline: (exchange, afterMs) => timers.set(`stream/${exchange}`, afterMs, { kind: "stream-deadline", exchange }),
       settled: (exchange) => timers.cancel(`stream/${exchange}`),
     },
@@ -169,12 +169,17 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
     config.bind,
     {
       datagram(bytes, from) {
-        if (datagrams.came - datagrams.read < maxQueuedDatagrams)
-          context.send(self, { kind: "datagram", bytes, from, number: ++datagrams.came })
+        if (datagrams.received - datagrams.read < maxQueuedDatagrams)
+          context.send(self, { kind: "datagram", bytes, from, number: ++datagrams.received })
         else
-          tally.note("too-many-packets", environment.clock.monotonicMs(), `too-many-packets: from ${from.address}`, {})
+          errorCounter.note(
+            "too-many-packets",
+            environment.clock.monotonicMs(),
+            `too-many-packets: from ${from.address}`,
+            {},
+          )
       },
-      error: ({ code, message }) => context.send(self, { kind: "fault", what: `udp-${code}`, detail: message }),
+      error: ({ code, message }) => context.send(self, { kind: "error", reason: `udp-${code}`, detail: message }),
     },
     {
       connection(connection) {
@@ -194,21 +199,21 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
       advertise,
       settings,
       overheadBytes: config.overheadBytes,
-      meta: config.mark && encodeNodeMeta(config.mark),
+      meta: config.nodeMeta && encodeNodeMeta(config.nodeMeta),
     }),
     inbound,
     udp,
     listener,
     streams,
     ring,
-    spoken,
-    tally,
+    peerKeys,
+    errorCounter,
     datagrams,
     secrets: config.secrets,
     keySubscriber: undefined,
     subscriber: undefined,
     publishedMs: Number.NEGATIVE_INFINITY,
-    leavers: [],
+    leaveWaiters: [],
     verifying: new Map(),
     lastVerifyId: 0,
     packetsReceived: 0,
@@ -235,9 +240,9 @@ const isUnspecified = (address: string): boolean => address === "0.0.0.0" || add
 
 function onPacket(state: GossipState, bytes: Uint8Array, from: Endpoint, context: Gossip): GossipState {
   const next = { ...state, packetsReceived: state.packetsReceived + 1 }
-  const decoded = decodePacket(bytes, { ...state.security, fits: (key) => state.spoken.heard(from.address, key) })
-  const faults = decoded.ok ? decoded.value.faults : [decoded.error]
-  for (const { kind } of faults) recordError(next, `packet-${kind}`, `from ${from.address}`, context)
+  const decoded = decodePacket(bytes, { ...state.security, fits: (key) => state.peerKeys.record(from.address, key) })
+  const errors = decoded.ok ? decoded.value.errors : [decoded.error]
+  for (const { kind } of errors) recordError(next, `packet-${kind}`, `from ${from.address}`, context)
   if (!decoded.ok) return next
   return advance(next, { kind: "packet", messages: decoded.value.messages, from }, context)
 }
@@ -260,7 +265,7 @@ function perform(state: GossipState, effect: Effect, context: Gossip): GossipSta
   const { streams, config } = state
   switch (effect.kind) {
     case "send": {
-      const seal = sealing(config, state.spoken.of(effect.to.address), context)
+      const seal = sealing(config, state.peerKeys.of(effect.to.address), context)
       const wrapping = { label: config.label, compress: config.settings.enableCompression, checksum: effect.checksum }
       state.udp.send(encodePacket(effect.payload, { ...wrapping, ...(seal ? { sealing: seal } : {}) }), effect.to)
       return { ...state, packetsSent: state.packetsSent + 1 }
@@ -284,10 +289,10 @@ function perform(state: GossipState, effect: Effect, context: Gossip): GossipSta
       return state
     case "left":
       context.log.info("left memberlist cluster", { op: "shutdown", error: effect.complete ? null : "timeout" })
-      for (const leaver of state.leavers) context.send(leaver, { kind: "left" })
-      return { ...state, leavers: [] }
+      for (const waiter of state.leaveWaiters) context.send(waiter, { kind: "left" })
+      return { ...state, leaveWaiters: [] }
     case "refused":
-      recordError(state, effect.what, effect.detail, context)
+      recordError(state, effect.reason, effect.detail, context)
       return state
     case "late-success":
       recordError(state, "tcp-only", `${effect.node} answers over TCP but not over UDP`, context)
@@ -375,9 +380,9 @@ function publishMembers(state: GossipState, context: Gossip): GossipState {
 /** Limits log details, which can contain untrusted input. */
 const maxDetailLength = 300
 
-function recordError(state: GossipState, what: string, detail: string, context: Gossip): void {
-  const message = `${what}: ${detail.slice(0, maxDetailLength)}`
-  state.tally.note(what, context.environment.clock.monotonicMs(), message, { fault: what })
+function recordError(state: GossipState, reason: string, detail: string, context: Gossip): void {
+  const message = `${reason}: ${detail.slice(0, maxDetailLength)}`
+  state.errorCounter.note(reason, context.environment.clock.monotonicMs(), message, { onError: reason })
 }
 
 function countersOf(state: GossipState): GossipCounters {
@@ -387,7 +392,7 @@ function countersOf(state: GossipState): GossipCounters {
     packetsSent: state.packetsSent,
     streamsAccepted: state.streams.accepted,
     streamsOpened: state.streams.opened,
-    faults: state.tally.totals(),
+    errors: state.errorCounter.totals(),
     healthScore: state.machine.score,
   }
 }

@@ -11,7 +11,7 @@ export type GossipCommand =
   /** Broadcasts a leave message, so that other members do not suspect this node. Replies when it is sent, or after a second. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<{ readonly kind: "left" }> }
   /** Replaces this node's metadata. */
-  | { readonly kind: "mark"; readonly mark: NodeMeta }
+  | { readonly kind: "node-meta"; readonly nodeMeta: NodeMeta }
   /** Starts a push/pull with the member now. Ignored if the member is unknown. */
   | { readonly kind: "sync"; readonly name: string }
   /** Replaces the keys that were derived from `secretKey`. */
@@ -65,7 +65,7 @@ export interface GossipCounters {
   readonly streamsAccepted: number
   readonly streamsOpened: number
   /** Messages that were refused, and errors, by reason. */
-  readonly faults: Readonly<Record<string, number>>
+  readonly errors: Readonly<Record<string, number>>
   /** The local health score. 0 is healthy; it rises when probes fail or other members suspect this node. */
   readonly healthScore: number
 }
@@ -83,5 +83,5 @@ export interface Member {
   readonly port: number
   readonly state: "alive" | "suspect" | "dead" | "left"
   /** Troupe's node metadata. Absent for a member that publishes none, such as MetalLB's speaker. */
-  readonly mark?: NodeMeta
+  readonly nodeMeta?: NodeMeta
 }

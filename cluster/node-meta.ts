@@ -14,7 +14,7 @@ import { bitsOf, parsePrefix, prefixAround } from "../protocols/prefix.ts"
  * - `claims`: see `encodeClaims`.
  */
 const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
-const flags = { drained: 1, deaf: 2 } as const
+const flags = { drained: 1, isLivenessOff: 2 } as const
 const headBytes = 3
 /** Limits the subnets so that space remains for claims. */
 const maxSubnetBytes = 180
@@ -22,17 +22,17 @@ const maxSubnetBytes = 180
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
 
-type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "deaf" | "downLinks">
+type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
 /** Encodes the sections with as many subnets and claims as fit into `budgetBytes`. */
 export function encodeSections(
-  { subnets, claims, drained, deaf, downLinks }: Sections,
+  { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
   budgetBytes: number,
 ): readonly number[] {
   const bytes: number[] = []
   const add = (type: number, content: readonly number[]) =>
     void bytes.push(type, content.length >> 8, content.length & 255, ...content)
-  const flagged = (drained === true ? flags.drained : 0) | (deaf === true ? flags.deaf : 0)
+  const flagged = (drained === true ? flags.drained : 0) | (isLivenessOff === true ? flags.isLivenessOff : 0)
   if (flagged !== 0) add(types.flags, [flagged])
   if (downLinks !== undefined) {
     const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
@@ -67,7 +67,7 @@ export function decodeSections(bytes: Uint8Array): Sections | undefined {
     if (bytes[at] === types.flags) {
       const [flagged = 0] = content
       if ((flagged & flags.drained) !== 0) sections = { ...sections, drained: true }
-      if ((flagged & flags.deaf) !== 0) sections = { ...sections, deaf: true }
+      if ((flagged & flags.isLivenessOff) !== 0) sections = { ...sections, isLivenessOff: true }
     } else if (bytes[at] === types.subnets) {
       const subnets = decodeSubnets(content)
       if (subnets === undefined) return undefined
@@ -180,7 +180,7 @@ export interface NodeMeta {
   /** The node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
   /** The node does not take part in layer 2 liveness detection. */
-  readonly deaf?: true
+  readonly isLivenessOff?: true
   /** Absent if all links that affect an election are up. */
   readonly downLinks?: DownLinks
 }

@@ -24,7 +24,7 @@ export class PeerKeys {
   }
 
   /** Records the key of a message that was decrypted, so unauthenticated senders add no entries. */
-  heard(address: string, key: Uint8Array): void {
+  record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
     // The first two keys are derived from the primary secret. Not every node has a newer secret yet.
     if (key === this.#keys[1]) this.#defaultKey = key

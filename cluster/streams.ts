@@ -21,7 +21,7 @@ export interface StreamsOptions {
   readonly compress: boolean
   /** The source address of streams that this node opens. */
   readonly sourceAddress: string | undefined
-  readonly spoken: PeerKeys
+  readonly peerKeys: PeerKeys
   /** Returns the key with a new nonce for one message, or undefined if encryption is off. */
   readonly sealing: (key: Uint8Array | undefined) => Sealing | undefined
   readonly inboundTimeoutMs: number
@@ -34,7 +34,7 @@ export interface StreamsHandlers {
   /** Each `open` is followed by exactly one call of `reply` or `noReply`. */
   reply(exchange: string, message: StreamMessage): void
   noReply(exchange: string, reason: string): void
-  fault(kind: string, detail: string): void
+  onError(kind: string, detail: string): void
   /** Requests a call of `expire(exchange)` after `afterMs`. `settled` cancels it. */
   deadline(exchange: string, afterMs: number): void
   settled(exchange: string): void
@@ -45,7 +45,7 @@ interface Stream {
   connection: TcpConnection | undefined
   readonly inbound: boolean
   /** The single incoming message was received, or is no longer expected. */
-  heard: boolean
+  hasReceived: boolean
 }
 
 interface InboundStream extends Stream, StreamUsage {
@@ -83,7 +83,7 @@ export class Streams {
     this.#enforceLimits(address)
     const exchange = `in/${++this.accepted}`
     const counts = { heldBytes: 0, excessBytes: 0 }
-    const stream: InboundStream = { exchange, address, connection, inbound: true, heard: false, ...counts }
+    const stream: InboundStream = { exchange, address, connection, inbound: true, hasReceived: false, ...counts }
     const decoder = new StreamDecoder(this.#securityFor(address), "request", streamLimits(ring.size))
     this.#inbound.set(exchange, stream)
     this.#add(exchange, stream, inboundTimeoutMs)
@@ -91,7 +91,7 @@ export class Streams {
       opened() {},
       data: (bytes) => {
         if (this.#closed) return
-        if (stream.heard) {
+        if (stream.hasReceived) {
           // Data after the message violates the protocol.
           stream.excessBytes += bytes.length
           if (stream.excessBytes > maxExcessBytes) connection.destroy()
@@ -100,9 +100,9 @@ export class Streams {
         const result = decoder.push(bytes)
         this.#hold(stream, decoder.heldBytes)
         if (!result) return
-        stream.heard = true
+        stream.hasReceived = true
         if (result.ok) return on.request(exchange, result.value)
-        on.fault(`stream-${result.error.kind}`, `from ${address}`)
+        on.onError(`stream-${result.error.kind}`, `from ${address}`)
         const errorText = errorReplyFor(result.error)
         if (errorText === undefined) connection.end()
         else this.answer(exchange, { kind: "error", error: errorText })
@@ -138,20 +138,20 @@ export class Streams {
 
   #evict(stream: InboundStream | undefined, reason: string): void {
     if (stream === undefined) return
-    this.#options.on.fault(reason, `from ${stream.address}`)
-    stream.heard = true
+    this.#options.on.onError(reason, `from ${stream.address}`)
+    stream.hasReceived = true
     stream.connection?.destroy()
     this.#remove(stream.exchange)
   }
 
   open(exchange: string, to: Endpoint, message: StreamMessage, timeoutMs: number): void {
-    const { on, network, spoken, sourceAddress } = this.#options
+    const { on, network, peerKeys, sourceAddress } = this.#options
     this.opened++
-    const stream: Stream = { connection: undefined, inbound: false, heard: false }
+    const stream: Stream = { connection: undefined, inbound: false, hasReceived: false }
     this.#add(exchange, stream, timeoutMs)
     const settle = (report: () => void): void => {
-      if (stream.heard || this.#closed) return
-      stream.heard = true
+      if (stream.hasReceived || this.#closed) return
+      stream.hasReceived = true
       report()
       // Closes the stream without a reset, so that sent bytes are not lost. If the other side does not close, the
       // deadline does.
@@ -161,14 +161,14 @@ export class Streams {
     const connect = (attempt: 1 | 2): TcpConnection => {
       // This node chose the peer, so it accepts a reply of the maximum size.
       const decoder = new StreamDecoder(this.#securityFor(to.address), "reply", streamLimits(maxRingSize))
-      const key = spoken.of(to.address)
+      const key = peerKeys.of(to.address)
       let isReplaced = false
       return network.connectTcp(target, {
         opened: () => stream.connection?.send(this.#encode(message, "request", to.address)),
         data: (bytes) => {
-          const result = stream.heard || isReplaced ? undefined : decoder.push(bytes)
+          const result = stream.hasReceived || isReplaced ? undefined : decoder.push(bytes)
           // The peer rejected our key, and its error used another one. Retry with that key.
-          if (result?.ok && result.value.kind === "error" && attempt === 1 && spoken.of(to.address) !== key) {
+          if (result?.ok && result.value.kind === "error" && attempt === 1 && peerKeys.of(to.address) !== key) {
             isReplaced = true
             stream.connection?.destroy()
             stream.connection = connect(2)
@@ -189,8 +189,8 @@ export class Streams {
   }
 
   #securityFor(address: string): PacketSecurity {
-    const { security, spoken } = this.#options
-    return { ...security, fits: (key) => spoken.heard(address, key) }
+    const { security, peerKeys } = this.#options
+    return { ...security, fits: (key) => peerKeys.record(address, key) }
   }
 
   answer(exchange: string, message: StreamMessage): void {
@@ -210,8 +210,8 @@ export class Streams {
   expire(exchange: string): void {
     const stream = this.#streams.get(exchange)
     if (!stream) return
-    if (!stream.inbound && !stream.heard) {
-      stream.heard = true
+    if (!stream.inbound && !stream.hasReceived) {
+      stream.hasReceived = true
       this.#options.on.noReply(exchange, "timed out waiting for a reply")
     }
     stream.connection?.destroy()
@@ -224,8 +224,8 @@ export class Streams {
   }
 
   #encode(message: StreamMessage, direction: StreamDirection, to: string): Uint8Array {
-    const { security, sealing, spoken } = this.#options
-    const seal = sealing(spoken.of(to))
+    const { security, sealing, peerKeys } = this.#options
+    const seal = sealing(peerKeys.of(to))
     return wrapStream(this.#pack(message), { direction, label: security.label, ...(seal ? { sealing: seal } : {}) })
   }
 

@@ -12,9 +12,9 @@ export interface AdvertisementSelectors {
   readonly serviceSelectors?: readonly LabelSelector[]
 }
 
-export function checkDuplicates(field: string, what: string, texts: readonly string[], addError: AddError): void {
+export function checkDuplicates(field: string, label: string, texts: readonly string[], addError: AddError): void {
   const repeat = findDuplicate(texts)
-  if (repeat !== undefined) addError(field, `duplicate definition of ${what} ${quote(repeat)}`)
+  if (repeat !== undefined) addError(field, `duplicate definition of ${label} ${quote(repeat)}`)
 }
 
 export function checkDuplicateSelectors(spec: AdvertisementSelectors, addError: AddError): void {

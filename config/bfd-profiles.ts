@@ -5,12 +5,12 @@ type ProfileFacts = ResourceFacts<BFDProfileSpec>
 
 /** In MetalLB's order. RFC 5880 §4.1 and §6.8.1 have the fields; the ranges are FRR's. */
 const ranges = [
-  { field: "detectMultiplier", what: "detect multiplier", min: 2, max: 255 },
-  { field: "receiveInterval", what: "receive interval", min: 10, max: 60_000 },
-  { field: "transmitInterval", what: "transmit interval", min: 10, max: 60_000 },
-  { field: "minimumTtl", what: "minimum ttl", min: 1, max: 254 },
-  { field: "echoInterval", what: "echo interval", min: 10, max: 60_000 },
-] as const satisfies readonly { field: keyof BFDProfileSpec; what: string; min: number; max: number }[]
+  { field: "detectMultiplier", label: "detect multiplier", min: 2, max: 255 },
+  { field: "receiveInterval", label: "receive interval", min: 10, max: 60_000 },
+  { field: "transmitInterval", label: "transmit interval", min: 10, max: 60_000 },
+  { field: "minimumTtl", label: "minimum ttl", min: 1, max: 254 },
+  { field: "echoInterval", label: "echo interval", min: 10, max: 60_000 },
+] as const satisfies readonly { field: keyof BFDProfileSpec; label: string; min: number; max: number }[]
 
 /** Returns the valid profiles by name, and appends to `errors` for the others. */
 export function readBFDProfiles(
@@ -23,10 +23,10 @@ export function readBFDProfiles(
     const { addError, isValid } = collectErrors(errors, "BFDProfile", name)
     const inProfile = (field: string, text: string) => addError(field, `parsing bfd profile #${index + 1}: ${text}`)
     if (name === "") inProfile("name", "missing bfd profile name")
-    for (const { field, what, min, max } of ranges) {
+    for (const { field, label, min, max } of ranges) {
       const value = spec[field]
       if (value === undefined || (value >= min && value <= max)) continue
-      inProfile(field, `invalid value ${value}, must be in ${min}-${max} range\ninvalid ${what} value`)
+      inProfile(field, `invalid value ${value}, must be in ${min}-${max} range\ninvalid ${label} value`)
     }
     if (names.has(name)) addError("name", `found duplicate bfd profile name ${name}`)
     names.add(name)

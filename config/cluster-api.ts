@@ -137,7 +137,7 @@ export interface ConfigurationReport {
   readonly nodeName?: string
   readonly condition: ConfigurationCondition
   /** `frr` if the condition is about FRR's reload. Absent if it is about the validity of the resources. */
-  readonly about?: "frr"
+  readonly source?: "frr"
 }
 
 export type ConfigurationCondition =

@@ -9,7 +9,7 @@ export interface FrrHost {
    */
   desire(configuration: FrrConfiguration | undefined): void
   /** Calls back with the current status and after each change, until stopped. */
-  follow(changed: (seen: FrrStatus) => void): { stop(): void }
+  follow(changed: (status: FrrStatus) => void): { stop(): void }
 }
 
 /** The observed state of FRR. */

@@ -43,13 +43,13 @@ function validateKeySecret(
 ): { readonly text: string; readonly transient?: true } | undefined {
   const wanted = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (wanted === "" || secrets === undefined) return undefined
-  const what = `${apiGroup}/tcp-ao-secret ${quote(namespace)}/${quote(wanted)}`
+  const description = `${apiGroup}/tcp-ao-secret ${quote(namespace)}/${quote(wanted)}`
   const secret = secrets.find((one) => one.name === wanted)
-  if (secret === undefined) return { text: `${what}: there is no such Secret`, transient: true }
+  if (secret === undefined) return { text: `${description}: there is no such Secret`, transient: true }
   if (secret.type !== "kubernetes.io/basic-auth")
-    return { text: `${what}: its type must be "kubernetes.io/basic-auth"` }
-  if (secret.password === undefined) return { text: `${what}: it has no key "password"` }
-  if (secret.password.holds("")) return { text: `${what}: the key "password" must not be empty` }
+    return { text: `${description}: its type must be "kubernetes.io/basic-auth"` }
+  if (secret.password === undefined) return { text: `${description}: it has no key "password"` }
+  if (secret.password.holds("")) return { text: `${description}: the key "password" must not be empty` }
   return undefined
 }
 
@@ -63,10 +63,10 @@ function validatePasswordSecret(
   const secret = secrets.find((one) => one.name === wanted)
   if (secret === undefined)
     return { text: `secret ref not found for peer config ${quote(namespace)}/${quote(name)}`, transient: true }
-  const where = `${quote(namespace)}/${quote(wanted)}`
+  const location = `${quote(namespace)}/${quote(wanted)}`
   if (secret.type !== "kubernetes.io/basic-auth")
-    return { text: `secret type mismatch on ${where}, type "kubernetes.io/basic-auth" is expected ` }
-  if (secret.password === undefined) return { text: `password not specified in the secret ${where}` }
+    return { text: `secret type mismatch on ${location}, type "kubernetes.io/basic-auth" is expected ` }
+  if (secret.password === undefined) return { text: `password not specified in the secret ${location}` }
   return undefined
 }
 

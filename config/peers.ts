@@ -50,10 +50,10 @@ function readPeer(
   if (peerAddress === "" && device === "") addError("peerAddress", "peer has no Address or Interface specified")
   if (peerAddress !== "" && device !== "") addError("interface", "peer has both Address and Interface specified")
   const timers = readTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
-  const ip = (field: "peerAddress" | "routerID" | "sourceAddress", what: string): Ip | undefined => {
+  const ip = (field: "peerAddress" | "routerID" | "sourceAddress", label: string): Ip | undefined => {
     const text = spec[field] ?? ""
     const parsed = parseIp(text)
-    if (text !== "" && parsed === undefined) addError(field, `invalid ${what} ${quote(text)}`)
+    if (text !== "" && parsed === undefined) addError(field, `invalid ${label} ${quote(text)}`)
     return parsed
   }
   const address = ip("peerAddress", "BGPPeer address")

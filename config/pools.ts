@@ -103,7 +103,7 @@ export function parseAddressRange(text: string): Result<readonly Prefix[], strin
     const prefix = parsePrefix(text)
     return prefix ? ok([prefix]) : err(`invalid CIDR ${quote(text)}`)
   }
-  const error = (what: string) => err(`invalid IP range ${quote(text)}: ${what}`)
+  const error = (problem: string) => err(`invalid IP range ${quote(text)}: ${problem}`)
   const [from, to] = [text.slice(0, dash), text.slice(dash + 1)]
   const start = parseIp(from.trim())
   if (start === undefined) return error(`invalid start IP ${quote(from)}`)
@@ -125,13 +125,13 @@ function readAllocation(
   const { namespaces: named = [], namespaceSelectors = [], serviceSelectors = [] } = spec
   const field = (name: string) => `serviceAllocation.${name}`
   if (findDuplicate(named) !== undefined) addError(field("namespaces"), "duplicate definition in namespaces field")
-  const check = (name: string, what: string, selectors: readonly LabelSelector[]) => {
+  const check = (name: string, problem: string, selectors: readonly LabelSelector[]) => {
     const repeat = findDuplicateSelector(selectors, name)
     if (repeat !== undefined) addError(field(name), repeat)
     for (const selector of selectors) {
       const error = validateSelector(selector)
       if (error === undefined) continue
-      addError(field(name), `${error}\ninvalid ${what} label selector ${selectorText(selector)} in ip pool ${pool}`)
+      addError(field(name), `${error}\ninvalid ${problem} label selector ${selectorText(selector)} in ip pool ${pool}`)
     }
   }
   check("namespaceSelectors", "namespace", namespaceSelectors)

@@ -3,8 +3,8 @@
  * it. Deep comparison sees only `revision`, so reuse the object while the text is unchanged.
  */
 export class SecretText {
-  static #made = 0
-  readonly revision = ++SecretText.#made
+  static #createdCount = 0
+  readonly revision = ++SecretText.#createdCount
   readonly #text: string
 
   constructor(text: string) {

@@ -17,7 +17,7 @@ import type { LogLevel } from "./logging.ts"
 /** The BGP implementation that a speaker uses. */
 export type BgpBackend =
   | { readonly kind: "native" }
-  | { readonly kind: "frr"; readonly secrets: "read-here" }
+  | { readonly kind: "frr"; readonly secrets: "speaker" }
   | {
       readonly kind: "frr-k8s"
       readonly namespace: string
@@ -44,11 +44,11 @@ export function selectBgpBackend(type = "native", flags: FlagValues, ownNamespac
       return {
         kind: "frr-k8s",
         namespace,
-        secrets: passthrough ? "only-there" : namespace === ownNamespace ? "read-there" : "read-here",
+        secrets: passthrough ? "backend-only" : namespace === ownNamespace ? "backend" : "speaker",
       }
     }
     case "frr":
-      return { kind: "frr", secrets: "read-here" }
+      return { kind: "frr", secrets: "speaker" }
     default:
       throw new UserError(`unsupported BGP implementation type: ${type}`)
   }
@@ -92,7 +92,7 @@ export function connectFrrSidecar(flags: FlagValues, logLevel: LogLevel, log: Lo
     hostname: hostname(),
     logLevel: FRR_LOGGING_LEVEL ?? frrLevels[logLevel],
     debounceMs: debounceMs(flags),
-    ask: (command) => queryFrr(sockets, "bgpd", command),
+    query: (command) => queryFrr(sockets, "bgpd", command),
     log,
     time: realTime,
   })

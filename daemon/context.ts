@@ -38,7 +38,7 @@ export interface DaemonContext {
 /** Describes a daemon without loading its code. */
 export interface DaemonDefinition {
   readonly role: "controller" | "speaker"
-  readonly about: string
+  readonly description: string
   readonly flags: readonly Flag[]
   readonly healthHost: string
 }
@@ -51,11 +51,11 @@ const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
  * @throws {UserError} if a flag is invalid.
  */
 export function initializeDaemon(
-  { role, about, flags: known, healthHost }: DaemonDefinition,
+  { role, description, flags: known, healthHost }: DaemonDefinition,
   args: readonly string[],
 ): DaemonContext | undefined {
   if (args.some((arg) => /^--?(h|help)$/.test(arg))) {
-    console.log(`troupe ${role}: ${about}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(known)}`)
+    console.log(`troupe ${role}: ${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(known)}`)
     return undefined
   }
   const parsed = parseFlags(known, args, process.env)

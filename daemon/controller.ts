@@ -91,7 +91,7 @@ export async function controllerMain(context: DaemonContext): Promise<number> {
     })
     const beginWork = async () => {
       // The previous leader may have assigned addresses that the watch has not delivered yet.
-      if (synced) await api.readServicesAgain()
+      if (synced) await api.relistServices()
       if (lead.role() === "leader") system.send<ControllerCommand>(controller, { kind: "lead" })
     }
     lead.start({

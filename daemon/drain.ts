@@ -18,8 +18,11 @@ export const drainHandler =
     const before = await status()
     if (before === undefined) return timeoutResponse
     if (method === "GET") return json(before)
-    const alone = before.services.filter(({ alone, state }) => alone && state === "announced")
-    if (method === "POST" && alone.length > 0 && query.get("force") !== "true") return text(refusal(alone), 409)
+    const isOnlyCandidate = before.services.filter(
+      ({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced",
+    )
+    if (method === "POST" && isOnlyCandidate.length > 0 && query.get("force") !== "true")
+      return text(refusal(isOnlyCandidate), 409)
     drain(method === "POST")
     const after = await status()
     return after === undefined ? timeoutResponse : json(after)
@@ -38,8 +41,8 @@ const timeoutResponse: HandlerResponse = text("the speaker did not answer in tim
 
 const maxListed = 5
 
-function refusal(alone: DrainStatus["services"]): string {
-  const names = alone.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
-  const more = alone.length > maxListed ? ` and ${alone.length - maxListed} more` : ""
+function refusal(isOnlyCandidate: DrainStatus["services"]): string {
+  const names = isOnlyCandidate.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
+  const more = isOnlyCandidate.length > maxListed ? ` and ${isOnlyCandidate.length - maxListed} more` : ""
   return `no other node can announce ${names.join(", ")}${more}; use --force to drain anyway`
 }

@@ -46,9 +46,9 @@ export function startHistory(
   self: Self,
 ): DaemonHistory {
   const { component, name } = self
-  const mostEntries = flags.number("history-entries")
-  if (mostEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${mostEntries}`)
-  if (mostEntries === 0) {
+  const maxEntries = flags.number("history-entries")
+  if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
+  if (maxEntries === 0) {
     const off: HttpHandler = ({ path }) =>
       path === "/debug/history" ? text("the history is disabled (--history-entries is 0)", 404) : undefined
     return { handler: off, metrics: async () => undefined, crashed: () => undefined, stopping: async () => undefined }
@@ -57,32 +57,32 @@ export function startHistory(
   const files =
     directory === ""
       ? undefined
-      : new EntryFiles(`${directory}/${component}.jsonl`, mostEntries * charactersPerEntry, log)
+      : new EntryFiles(`${directory}/${component}.jsonl`, maxEntries * charactersPerEntry, log)
   const config = omitUndefined<HistoryConfig>({
-    maxEntries: mostEntries,
+    maxEntries,
     files,
   })
   system.spawn({ id: "history", actor: historyActor, config, mailbox: historyMailbox })
   // Recorded here, because the actor can restart within one process.
-  const started = { atMs: Date.now(), what: "started", version: pkg.version } as const
+  const started = { atMs: Date.now(), type: "started", version: pkg.version } as const
   system.send(historyRef, { kind: "entry", entry: started })
 
   async function respond(query: URLSearchParams): Promise<HandlerResponse> {
     const parsed = parseQuery(query, name)
     if (typeof parsed === "string") return text(parsed, 400)
-    const { waitMs, ...question } = parsed
+    const { waitMs, ...historyQuery } = parsed
     const make = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({
       kind: "read",
-      query: question,
+      query: historyQuery,
       waitMs,
       replyTo,
     })
     const page = await system.ask<HistoryCommand, HistoryPage>(historyRef, make, waitMs + replyTimeoutMs)
     if (!page.ok) return text("the history did not answer in time", 503)
     const { lines, ...rest } = page.value
-    const about = JSON.stringify({ component, name, nowMs: Date.now(), subnets: subnets(), ...rest })
+    const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: subnets(), ...rest })
     // The lines are already JSON, so they are not parsed again.
-    return { status: 200, type: "application/json", body: `${about.slice(0, -1)},"entries":[${lines.join(",")}]}\n` }
+    return { status: 200, type: "application/json", body: `${header.slice(0, -1)},"entries":[${lines.join(",")}]}\n` }
   }
 
   return {
@@ -95,7 +95,7 @@ export function startHistory(
       historyMetrics(to, counts.value)
     },
     crashed(actor, reasons) {
-      const entry = { atMs: Date.now(), what: "actor-crashed", actor, reasons } as const
+      const entry = { atMs: Date.now(), type: "actor-crashed", actor, reasons } as const
       system.send(historyRef, { kind: "entry", entry })
     },
     async stopping() {
@@ -123,9 +123,9 @@ function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { rea
     return "after must be the `next` cursor of a previous response"
   const waitSeconds = Number(wait ?? 0)
   if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait must be 0 to ${maxWaitSeconds} seconds`
-  const about = query.getAll("about")
+  const header = query.getAll("subject")
   return {
-    about: about.includes(self) ? [] : about,
+    subjects: header.includes(self) ? [] : header,
     facts: query.get("facts") === "true",
     waitMs: waitSeconds * 1000,
     ...(since !== undefined && { sinceMs: Number(since) }),

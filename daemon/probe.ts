@@ -17,7 +17,7 @@ const maxPerSecond = 10
 const probeNames = Object.keys({
   interfaces: 0,
   answerers: 0,
-  requestsHeard: 0,
+  receivedRequests: 0,
   clients: 0,
   ingress: 0,
   nextHop: 0,
@@ -31,7 +31,7 @@ const isProbeName = (name: string): name is ProbeName => probeNames.some((known)
 type Outcome = "answered" | "late" | "malformed" | "too-many" | "unknown-service"
 
 /**
- * Serves `POST /debug/probe?service=NAMESPACE/NAME&ask=PROBE,PROBE`. Probes send packets, so all clients share one rate
+ * Serves `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. Probes send packets, so all clients share one rate
  * limit.
  */
 export class ProbeEndpoint {
@@ -50,7 +50,7 @@ export class ProbeEndpoint {
     if (path !== "/debug/probe") return undefined
     if (method !== "POST") return text("use POST", 405)
     const service = query.get("service") ?? ""
-    const requested = [...new Set((query.get("ask") ?? "").split(","))]
+    const requested = [...new Set((query.get("probes") ?? "").split(","))]
     const unknown = requested.find((name) => !isProbeName(name))
     if (!/^[^/]+\/[^/]+$/.test(service)) return this.#refuse("malformed", 400, "service must be NAMESPACE/NAME")
     if (unknown !== undefined) {

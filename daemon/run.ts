@@ -38,11 +38,11 @@ export async function runUntilStopped(running: RunOptions): Promise<number> {
   try {
     openPorts(running)
     const shutdown = await Promise.race([context.signalled, waitForFailure(system)])
-    if (shutdown.gaveUp) log.error("the root supervisor failed", { op: "shutdown", error: shutdown.reason })
+    if (shutdown.hasFailed) log.error("the root supervisor failed", { op: "shutdown", error: shutdown.reason })
     log.info("starting shutdown", { op: "shutdown", reason: shutdown.reason })
     context.answer([healthHandler(() => "the daemon is shutting down")])
-    if (!shutdown.gaveUp) await running.beforeStop()
-    return shutdown.gaveUp ? 1 : 0
+    if (!shutdown.hasFailed) await running.beforeStop()
+    return shutdown.hasFailed ? 1 : 0
   } finally {
     // Simulated actors end with their host, and can no longer answer.
     if (context.simulation === undefined) await system.stop()
@@ -111,5 +111,5 @@ const localOnly =
 
 async function waitForFailure(system: System): Promise<ShutdownCause> {
   const exit = await system.exited
-  return { reason: `${exit.path}: ${exit.error ?? exit.reason}`, gaveUp: true }
+  return { reason: `${exit.path}: ${exit.error ?? exit.reason}`, hasFailed: true }
 }

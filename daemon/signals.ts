@@ -5,7 +5,7 @@ import type { FlagValues } from "./flags/parse.ts"
 export interface ShutdownCause {
   readonly reason: string
   /** True if the daemon failed, and false after a request to stop. */
-  readonly gaveUp: boolean
+  readonly hasFailed: boolean
 }
 
 /** After this time, another signal ends the process at once. */
@@ -22,7 +22,7 @@ export function waitForSignal(log: Log, flags: Pick<FlagValues, "boolean">): Pro
       process.on(signal, () => {
         if (firstMs === undefined) {
           firstMs = performance.now()
-          resolve({ reason: signal, gaveUp: false })
+          resolve({ reason: signal, hasFailed: false })
         } else if (performance.now() - firstMs > shutdownTimeoutMs) {
           log.error("the shutdown hangs; this process ends now", { op: "shutdown", reason: signal })
           process.exit(1)
@@ -31,6 +31,6 @@ export function waitForSignal(log: Log, flags: Pick<FlagValues, "boolean">): Pro
     }
     if (!flags.boolean("exit-with-stdin")) return
     process.stdin.resume()
-    process.stdin.once("end", () => resolve({ reason: "standard input ended", gaveUp: false }))
+    process.stdin.once("end", () => resolve({ reason: "standard input ended", hasFailed: false }))
   })
 }

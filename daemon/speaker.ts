@@ -126,7 +126,7 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
     frr: backend.kind === "native" ? undefined : { mode: backend.kind, secrets: backend.secrets },
     loadBalancerClass: flags.text("lb-class") || undefined,
     ignoreExcludeLoadBalancer: flags.boolean("ignore-exclude-lb"),
-    wire: {
+    livenessConfig: {
       liveness: flags.boolean("layer2-liveness"),
       conflictPolicy: parseConflictPolicy(flags.text("layer2-conflicts")),
     },
@@ -147,18 +147,18 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
   let synced = false
   let configured = false
   const status = async (query: StatusQuery = { services: "none" }) => {
-    const answer = await askSpeaker<SpeakerStatus>(system, speaker, (replyTo) => ({ kind: "status", query, replyTo }))
+    const answer = await querySpeaker<SpeakerStatus>(system, speaker, (replyTo) => ({ kind: "status", query, replyTo }))
     synced ||= answer?.synced ?? false
     configured ||= answer?.configuration.loaded ?? false
     return answer
   }
   const frrSessions = frr && awaitFrrSessions(realTime)
-  const drainStatus = () => askSpeaker<DrainStatus>(system, speaker, (replyTo) => ({ kind: "drain-status", replyTo }))
+  const drainStatus = () => querySpeaker<DrainStatus>(system, speaker, (replyTo) => ({ kind: "drain-status", replyTo }))
   const probing = new ProbeEndpoint((service, probeNames, targets) =>
-    askSpeaker<ProbeReply>(
+    querySpeaker<ProbeReply>(
       system,
       speaker,
-      (replyTo) => ({ kind: "ask", service, probeNames, targets, replyTo }),
+      (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
       probedWithinMs,
     ),
   )
@@ -168,12 +168,12 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
       system,
       notReady: async () => {
         const sessionsDue = frrSessions?.isReady() === false
-        const seen = synced && configured && !sessionsDue ? undefined : await status()
+        const current = synced && configured && !sessionsDue ? undefined : await status()
         if (!synced) return "waiting for the initial sync with the API server"
         // This stops a rolling update, because only the running speakers still have the last valid configuration.
         if (!configured) return "the configuration is invalid, and this speaker has no earlier valid one"
-        if (sessionsDue && seen === undefined) return "the state of the BGP sessions is not known yet"
-        return secret?.missing() ?? (seen && frrSessions?.missing(seen.sessions))
+        if (sessionsDue && current === undefined) return "the state of the BGP sessions is not known yet"
+        return secret?.missing() ?? (current && frrSessions?.missing(current.sessions))
       },
       metrics: () =>
         scrape(async (to) => {
@@ -181,11 +181,11 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
           context.ports.metrics(to)
           probing.metrics(to)
           await history.metrics(to)
-          const own = await askSpeaker<SpeakerMetrics>(system, speaker, (replyTo) => ({ kind: "metrics", replyTo }))
+          const own = await querySpeaker<SpeakerMetrics>(system, speaker, (replyTo) => ({ kind: "metrics", replyTo }))
           if (own) speakerMetrics(to, own)
           if (config.threads.gossip !== undefined) {
             const make = (replyTo: ActorRef<GossipCounters>) => ({ kind: "gossip-counters", replyTo }) as const
-            gossipMetrics(to, await askSpeaker<GossipCounters>(system, speaker, make))
+            gossipMetrics(to, await querySpeaker<GossipCounters>(system, speaker, make))
           }
           realtimeMetrics(
             to,
@@ -208,7 +208,7 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
         async ({ path, query }) => {
           if (path !== "/debug/bgp/routes") return undefined
           const name = query.get("peer") ?? ""
-          const routes = await askSpeaker<RoutesReport>(system, speaker, (replyTo) => ({
+          const routes = await querySpeaker<RoutesReport>(system, speaker, (replyTo) => ({
             kind: "routes",
             name,
             replyTo,
@@ -253,11 +253,11 @@ const kubeletPort = 10_250
  * program.
  */
 const portsOf = (flags: FlagValues, gossipPort = 7946) => ({
-  quiet: flags.number("health-probe-port") || 17_472,
+  routine: flags.number("health-probe-port") || 17_472,
   others: [gossipPort, kubeletPort],
 })
 
-async function askSpeaker<R>(
+async function querySpeaker<R>(
   system: System,
   speaker: ActorRef<SpeakerMessage>,
   make: (replyTo: ActorRef<R>) => SpeakerMessage,
@@ -342,7 +342,11 @@ function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): 
     bindPort: port === "" ? 7946 : Number(port),
     profile: memberlistFromFile() ?? (flags.boolean("ml-wan-config") ? "wan" : "lan"),
     silentUntilPeers: true,
-    mark: { version: nodeMetaVersion, macs: [], ...(flags.boolean("layer2-liveness") ? {} : { deaf: true }) },
+    nodeMeta: {
+      version: nodeMetaVersion,
+      macs: [],
+      ...(flags.boolean("layer2-liveness") ? {} : { isLivenessOff: true }),
+    },
   }
   const resolved = resolveGossipConfig(config)
   if (!resolved.ok) throw new UserError(resolved.error)

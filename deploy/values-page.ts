@@ -19,8 +19,8 @@ export function valuesPage(valuesYaml: string): string {
       const rows = Object.entries(value).flatMap(([key, inner]) =>
         rowsOf(`${name}.${key}`, inner, node.properties?.[key] ?? {}),
       )
-      const about = node.description === undefined ? "" : `${node.description}\n\n`
-      sections.push(`## ${name}\n\n${about}${header}${rows.join("")}`)
+      const description = node.description === undefined ? "" : `${node.description}\n\n`
+      sections.push(`## ${name}\n\n${description}${header}${rows.join("")}`)
     }
   }
   return `# Values of the chart
@@ -45,5 +45,5 @@ function rowsOf(path: string, value: unknown, node: Node): string[] {
   return description === "" ? inner : [row(path, "", description), ...inner]
 }
 
-const row = (...[path, value, about]: readonly [path: string, value: string, about: string]): string =>
-  `| \`${path}\` | ${value.replaceAll("|", "\\|")} | ${about.replaceAll("|", "\\|")} |\n`
+const row = (...[path, value, description]: readonly [path: string, value: string, about: string]): string =>
+  `| \`${path}\` | ${value.replaceAll("|", "\\|")} | ${description.replaceAll("|", "\\|")} |\n`

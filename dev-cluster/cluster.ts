@@ -44,7 +44,7 @@ export interface DevClusterOptions {
   /** Imports an FRR image into the nodes, built from this machine's Debian packages. */
   readonly frr?: boolean
   /** Receives progress messages. */
-  readonly said?: (line: string) => void
+  readonly onProgress?: (line: string) => void
   /** Aborts the start, which then cleans up and throws "interrupted". */
   readonly stopped?: AbortSignal
 }
@@ -54,9 +54,9 @@ export interface DevClusterOptions {
  * @throws {UserError} if a step fails, after cleaning up.
  */
 export async function startCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
-  const { name = "cluster", nodes = 3, stacked = false, said = () => undefined } = options
+  const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
   const unless = <T>(work: Promise<T>): Promise<T> => unlessStopped(options.stopped, work)
-  if (!programsBuilt()) said("building Kubernetes; this takes about ten minutes, once on this machine …")
+  if (!programsBuilt()) onProgress("building Kubernetes; this takes about ten minutes, once on this machine …")
   const programs = path.dirname(await unless(program("kubelet")))
   const layout = clusterLayout(name, nodes)
   await lock(layout)
@@ -76,10 +76,10 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
   try {
     removeCgroups(layout)
     await buildClusterNetwork(layout)
-    said("created the switch, the client and the router")
+    onProgress("created the switch, the client and the router")
 
     const processes = processTable(layout.directory, {
-      exited: (name, how) => said(`${name} exited (${how}) and is being restarted`),
+      exited: (name, exitStatus) => onProgress(`${name} exited (${exitStatus}) and is being restarted`),
     })
     undo.push(() => processes.stopAll())
     const proxy = await startNamespaceProxy(layout.controlPlane.namespace)
@@ -90,14 +90,14 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
 
     const images = `${layout.directory}/images`
     await unless(writeImages(images, { frr: options.frr === true }))
-    said("built the Troupe and pause images")
+    onProgress("built the Troupe and pause images")
     const boot = (host: NodeHost) => processes.start(nodeProgram(layout, host, programs, images))
     layout.nodes.forEach(boot)
 
     const kubeconfig = kubeconfigPath(layout)
     const admin = administrator(kubeconfig)
     await unless(until("the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"])), 500))
-    said("the API server answers")
+    onProgress("the API server answers")
     controlPlane.startControllers()
     await admin.apply([proxyBinding])
     for (const host of layout.nodes) controlPlane.writeNodeKubeconfigs(host)
@@ -112,7 +112,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     const leaseRenewTime = (host: string): Promise<string> =>
       admin.kubectl(["--namespace=kube-node-lease", "get", "lease", host, "--output=jsonpath={.spec.renewTime}"])
     for (const { name: host } of layout.nodes) await unless(nodeReady(host))
-    said(`${nodes} nodes are Ready`)
+    onProgress(`${nodes} nodes are Ready`)
     return {
       layout,
       kubeconfig,

@@ -41,7 +41,13 @@ async function clusterCommand({ name, nodes, stacked = false, script, troupe }: 
   const report = (line: string) =>
     console.log(`${((performance.now() - began) / 1000).toFixed(2).padStart(7)} s  ${line}`)
   try {
-    const cluster = await startCluster({ name, nodes: Number(nodes), stacked, said: report, stopped: stopped.signal })
+    const cluster = await startCluster({
+      name,
+      nodes: Number(nodes),
+      stacked,
+      onProgress: report,
+      stopped: stopped.signal,
+    })
     try {
       if (script === undefined) return await runInteractively(cluster, troupe, report, stopped)
       const scenario = async () => {

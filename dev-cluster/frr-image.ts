@@ -46,8 +46,8 @@ export async function writeFrrImage(file: string, platform: PlatformImage["platf
     { path: "var/lib/frr", directoryMode: 0o755 },
   ])
   const layers = [
-    { what: "FRR and its dependencies", tar },
-    { what: "start scripts", tar: start },
+    { description: "FRR and its dependencies", tar },
+    { description: "start scripts", tar: start },
   ]
   await writeArchive(file, frrImage, [
     { platform, layers, entrypoint: ["/sbin/tini", "--"], environment: ["PATH=/usr/bin"] },

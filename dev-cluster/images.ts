@@ -18,6 +18,11 @@ export async function writeImages(directory: string, { frr }: { readonly frr: bo
   if (frr) await writeFrrImage(`${directory}/frr.tar`, platform)
   const pause = { path: "pause", content: fs.readFileSync(await program("pause")), executable: true }
   await writeArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
-    { platform, layers: [{ what: "pause", tar: await layerTar([pause]) }], entrypoint: ["/pause"], environment: [] },
+    {
+      platform,
+      layers: [{ description: "pause", tar: await layerTar([pause]) }],
+      entrypoint: ["/pause"],
+      environment: [],
+    },
   ])
 }

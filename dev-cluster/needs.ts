@@ -24,9 +24,9 @@ export async function clusterMissing(more: Readonly<Record<string, string>> = {}
   if (process.platform !== "linux") return "needs Linux"
   if (process.getuid?.() !== 0) return "needs root"
   const missing: string[] = []
-  for (const [what, inPackage] of Object.entries({ ...packages, ...more })) {
-    const there = what.startsWith("/") ? fs.existsSync(what) : await installed(what)
-    if (!there) missing.push(inPackage)
+  for (const [requirement, inPackage] of Object.entries({ ...packages, ...more })) {
+    const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await installed(requirement)
+    if (!exists) missing.push(inPackage)
   }
   if (missing.length > 0) return `needs the Debian packages ${missing.join(" ")}`
   return programsMissing()

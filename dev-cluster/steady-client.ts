@@ -40,8 +40,8 @@ const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
 export function steadyClient(namespace: string, ip: string): SteadyClient {
   const results: RequestResult[] = []
   const child = forkIn(namespace, fileURLToPath(import.meta.url), [ip])
-  child.on("message", ({ ms, ...how }: Omit<RequestResult, "atMs"> & { ms: number }) => {
-    results.push({ atMs: performance.now() - ms, ...how })
+  child.on("message", ({ ms, ...result }: Omit<RequestResult, "atMs"> & { ms: number }) => {
+    results.push({ atMs: performance.now() - ms, ...result })
   })
   const failed = () => results.filter(({ error }) => error !== undefined)
   return {

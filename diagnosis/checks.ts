@@ -21,12 +21,12 @@ export function getObservation<Name extends ProbeName>(
   probeName: Name,
 ): ProbeValues[Name] | undefined {
   const answer = getProbeResult(input, node, probeName)
-  return "seen" in answer ? answer.seen : undefined
+  return "observation" in answer ? answer.observation : undefined
 }
 
 export function isInapplicable(input: DiagnosisInput, node: string, probeName: ProbeName): boolean {
   const answer = getProbeResult(input, node, probeName)
-  return !("seen" in answer) && answer.error.reason === "not-applicable"
+  return !("observation" in answer) && answer.error.reason === "not-applicable"
 }
 
 export const passed = (subject: CheckSubject, message: string): ServiceCheck => ({
@@ -48,10 +48,10 @@ export const failed = (subject: CheckSubject, finding: Finding): ServiceCheck =>
   finding,
 })
 
-/** Builds a check that no probe from inside the cluster can decide. `what` is a noun phrase for the summary line. */
-export const untestable = (subject: CheckSubject, what: string, message: string): ServiceCheck => ({
+/** Builds a check that no probe from inside the cluster can decide. `description` is a noun phrase for the summary line. */
+export const untestable = (subject: CheckSubject, description: string, message: string): ServiceCheck => ({
   ...unknown(subject, message),
-  untestable: what,
+  untestable: description,
 })
 
 /** Builds the check for a probe of `node` that has no result for the subject. */
@@ -62,6 +62,6 @@ export function notProbed(
   subject: CheckSubject,
 ): ServiceCheck {
   const answer = getProbeResult(input, node, probeName)
-  const reason = "seen" in answer ? "the result is incomplete" : answer.error.reasons
+  const reason = "observation" in answer ? "the result is incomplete" : answer.error.reasons
   return unknown(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
 }

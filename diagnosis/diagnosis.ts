@@ -17,12 +17,12 @@ export interface Diagnosis {
   readonly steps: readonly DiagnosisStep[]
   readonly checks: readonly (Check & CheckSubject & { readonly step: StepName })[]
   /** Further evidence, as sentences. */
-  readonly why: readonly string[]
+  readonly evidence: readonly string[]
   /** Explanations that the probes cannot tell apart, with the commands that can. */
   readonly candidates: readonly Advice[]
   readonly fix: readonly Advice[]
   /** Commands that show the problem. */
-  readonly see: readonly Advice[]
+  readonly commands: readonly Advice[]
   /** Problems that are over, or that do not break this Service. */
   readonly warnings: readonly string[]
   /** Why the network was not probed. */
@@ -61,7 +61,7 @@ export interface ServiceCheck extends Check, CheckSubject {
 /** The explanation of a failed check. */
 export interface Finding
   extends Pick<Diagnosis, "certainty" | "fix">,
-    Partial<Pick<Diagnosis, "why" | "candidates" | "see">> {
+    Partial<Pick<Diagnosis, "evidence" | "candidates" | "commands">> {
   readonly cause: Cause
   /** The effect on clients, to follow the name of the Service: `does not answer at 192.0.2.200`. */
   readonly effect: string
@@ -88,7 +88,7 @@ export const causes = [
   "pool-not-automatic",
   "address-in-no-pool",
   "address-taken",
-  "port-taken",
+  "port-in-use",
   "shared-address-other-pods",
   "request-invalid",
   "cluster-is-single-stack",

@@ -36,13 +36,13 @@ const programOf = (manager: string): string =>
 function describe({ kind, by, reason, count, agoMs }: Series): string {
   const when =
     count === 1 ? `${formatElapsed(agoMs)} ago` : `${plural(count, "time")}, last ${formatElapsed(agoMs)} ago`
-  const what = {
+  const description = {
     overwritten: `${programOf(by)} overwrote the address`,
     withdrawn: `${by} stopped announcing the address`,
     moved: `the address moved away from ${by}`,
     "session-lost": `${by} lost a BGP session`,
   }[kind]
-  return `${what} ${when}${reason === "" ? "" : ` (${reason})`}`
+  return `${description} ${when}${reason === "" ? "" : ` (${reason})`}`
 }
 
 /** Finds another controller that keeps writing `status.loadBalancer`. */
@@ -61,7 +61,9 @@ export function statusConflict(input: DiagnosisInput): Finding | undefined {
       { text: "Disable the other load balancer. For k3s, start the servers with --disable=servicelb" },
       { text: "Or separate the two with spec.loadBalancerClass" },
     ],
-    see: [{ run: `kubectl -n ${service.namespace} get service ${service.name} --watch --show-managed-fields -o yaml` }],
+    commands: [
+      { run: `kubectl -n ${service.namespace} get service ${service.name} --watch --show-managed-fields -o yaml` },
+    ],
   }
 }
 
@@ -85,11 +87,11 @@ export const flappingChecks = (input: DiagnosisInput): readonly ServiceCheck[] =
             },
             {
               text: "A speaker restarts, or its node loses the network",
-              run: `kubectl -n ${input.home} get pods -o wide`,
+              run: `kubectl -n ${input.installNamespace} get pods -o wide`,
             },
           ],
           fix: [],
-          see: [{ run: `troupe history ${input.service.key}` }],
+          commands: [{ run: `troupe history ${input.service.key}` }],
         },
       ),
     )

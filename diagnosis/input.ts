@@ -12,7 +12,7 @@ export interface DiagnosisInput {
   /** Pod names by endpoint address. */
   readonly pods: ReadonlyMap<string, string>
   /** The namespace in which Troupe is installed. */
-  readonly home: string
+  readonly installNamespace: string
   readonly allocation: Allocation
   readonly announced: ServiceAnnouncers
   /** The pool of the Service's addresses, if any. */
@@ -53,9 +53,9 @@ export interface DiagnosisInput {
 export type Allocation =
   /** The decision that the controller would make now. */
   | { readonly kind: "decided"; readonly verdict: AllocationVerdict }
-  | { readonly kind: "other-class"; readonly theirs: string }
+  | { readonly kind: "other-class"; readonly serviceClass: string }
   /** No pool is valid; each text names its object. */
-  | { readonly kind: "no-valid-pools"; readonly faults: readonly string[] }
+  | { readonly kind: "no-valid-pools"; readonly errors: readonly string[] }
 
 /** The nodes that announce one Service, and their decisions. */
 export interface ServiceAnnouncers {

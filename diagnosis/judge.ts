@@ -27,7 +27,7 @@ import { addressesOf, list, plural, portNames, unique, verb } from "./words.ts"
 
 type StepCheck = ServiceCheck & { readonly step: StepName }
 
-const nothing = { steps: [], checks: [], why: [], candidates: [], fix: [], see: [], warnings: [] }
+const nothing = { steps: [], checks: [], evidence: [], candidates: [], fix: [], commands: [], warnings: [] }
 
 /** Checks one Service and finds the cause of the first failure. No text of the result contains a line break. */
 export function diagnose(input: DiagnosisInput): Diagnosis {
@@ -40,7 +40,7 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   })
   if (service.type !== "LoadBalancer") return unmanaged("type", service.type)
   if (allocation.kind === "other-class")
-    return unmanaged("loadBalancerClass", allocation.theirs === "" ? "not set" : quoted(allocation.theirs))
+    return unmanaged("loadBalancerClass", allocation.serviceClass === "" ? "not set" : quoted(allocation.serviceClass))
 
   const plan = planProbes(input)
   const checks = runChecks(input, plan).map((check) => ({ ...check, message: singleLine(check.message) }))
@@ -102,7 +102,7 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolea
 
 /** A cause is certain only if the evidence is complete: a missing result may hide the real one. */
 function causeOf(service: string, finding: Finding, isComplete: boolean) {
-  const { cause, certainty = "certain", why = [], candidates = [], fix, see = [] } = finding
+  const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some checks did not complete, so the failure may have another cause."]
   const sanitized = ({ text, run }: Advice): Advice =>
     omitUndefined({ text: text && singleLine(text), run: run && singleLine(run) })
@@ -111,10 +111,10 @@ function causeOf(service: string, finding: Finding, isComplete: boolean) {
     cause,
     reason: singleLine(finding.reasons),
     certainty: isComplete ? certainty : "probable",
-    why: [...why, ...caveat].map(singleLine),
+    evidence: [...evidence, ...caveat].map(singleLine),
     candidates: candidates.map(sanitized),
     fix: fix.map(sanitized),
-    see: see.map(sanitized),
+    commands: commands.map(sanitized),
   } as const
 }
 

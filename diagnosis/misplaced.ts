@@ -3,7 +3,7 @@ import type { DiagnosisInput } from "./input.ts"
 
 /** Finds a missing resource in another namespace. Without a `name`, any resource of these kinds is a probable match. */
 export function misplacedResource(
-  { misplaced, home }: DiagnosisInput,
+  { misplaced, installNamespace }: DiagnosisInput,
   kinds: readonly string[],
   name?: string,
 ): Omit<Finding, "effect" | "measured"> | undefined {
@@ -12,8 +12,8 @@ export function misplacedResource(
     found && {
       cause: "resource-in-wrong-namespace",
       certainty: name === undefined ? "probable" : "certain",
-      reasons: `${found.kind} ${found.name} is in namespace ${found.namespace}, but Troupe reads only namespace ${home}`,
-      fix: [{ text: `Create the ${found.kind} in namespace ${home}` }],
+      reasons: `${found.kind} ${found.name} is in namespace ${found.namespace}, but Troupe reads only namespace ${installNamespace}`,
+      fix: [{ text: `Create the ${found.kind} in namespace ${installNamespace}` }],
     }
   )
 }

@@ -1,5 +1,5 @@
 /**
- * The JSON results of `POST /debug/probe?service=default/web&ask=answerers,ingress` on a speaker.
+ * The JSON results of `POST /debug/probe?service=default/web&probes=answerers,ingress` on a speaker.
  * The probes of one request run concurrently. A request cannot name an address: the speaker probes only the addresses,
  * endpoints, nodes and peers that it knows.
  */
@@ -11,7 +11,7 @@ export interface Observations {
   readonly node: string
   /** The start time, in Unix milliseconds. */
   readonly atMs: number
-  readonly tookMs: number
+  readonly durationMs: number
   /** One result for each requested probe. */
   readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ProbeValues[Name]> }
 }
@@ -35,7 +35,7 @@ export interface ServicePort {
 export type ProbeName = keyof ProbeValues
 
 /** The observation of a probe, or the error that prevented it. */
-export type ProbeResult<Seen> = { readonly seen: Seen } | { readonly error: ProbeError }
+export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: ProbeError }
 
 export interface ProbeError {
   readonly reason: ProbeErrorReason
@@ -57,7 +57,7 @@ export interface ProbeValues {
   /** The hosts that answer ARP or NDP for the Service's addresses. */
   readonly answerers: readonly ResolutionObservation[]
   /** The ARP and NDP request counters of the announcing node. */
-  readonly requestsHeard: readonly RequestCounters[]
+  readonly receivedRequests: readonly RequestCounters[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
   readonly clients: readonly ObservedClient[]
   /** Port probes through each MAC that answers ARP or NDP. */
@@ -162,7 +162,7 @@ export interface ProbeCounters {
   readonly mac: string
   readonly interface: string
   readonly byBroadcast: number
-  readonly toThisNodeAlone: number
+  readonly unicastToThisNode: number
   readonly repliesSent: number
   readonly lastAgoMs: number
 }
@@ -187,7 +187,7 @@ export interface ConnectionAttempt {
   /** The time until the response or the timeout. */
   readonly afterMs: number
   /** The sender and meaning of the ICMP error. */
-  readonly unreachable?: { readonly by: string; readonly why: string }
+  readonly unreachable?: { readonly by: string; readonly reason: string }
 }
 
 /** One SYN or empty UDP datagram for a port of the Service. A TCP connection is never completed. */
@@ -198,10 +198,10 @@ export interface PortObservation extends Omit<ConnectionAttempt, "outcome">, Ser
   /** The destination MAC. */
   readonly mac: string
   /**
-   * `came-back`: the packet was routed to the probing node, which cannot answer itself. `no-source`: nothing was sent, because
+   * `looped-back`: the packet was routed to the probing node, which cannot answer itself. `no-source`: nothing was sent, because
    * the interface has no address of that family.
    */
-  readonly outcome: ConnectionAttempt["outcome"] | "came-back" | "no-source"
+  readonly outcome: ConnectionAttempt["outcome"] | "looped-back" | "no-source"
 }
 
 /** The same probe, sent to a router that has a BGP session with this node. */

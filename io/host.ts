@@ -19,7 +19,7 @@ export interface InterfaceSettings {
 export interface HostPort {
   settings(interfaceName: string): SyscallResult<InterfaceSettings>
   neighbours(limit: number): SyscallResult<readonly Neighbour[]>
-  ways(limit: number): SyscallResult<readonly UnicastRoute[]>
+  listRoutes(limit: number): SyscallResult<readonly UnicastRoute[]>
   accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean>
   reach(address: string, vrf?: string): SyscallResult<RouteLookupResult>
   tcpCounters(): ReadonlyMap<string, number>
@@ -46,7 +46,7 @@ export const hostPort: HostPort = {
   },
   neighbours: (limit) => listNeighbours(undefined, limit),
   /** Lists IPv4 unicast routes of all tables. */
-  ways: (limit) =>
+  listRoutes: (limit) =>
     withNetlink((fd) => {
       filterStrictly(fd)
       return dumpNetlink(

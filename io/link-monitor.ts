@@ -12,7 +12,7 @@ export interface LinkEvents {
   /** A link or one of its addresses changed. `index` is undefined if events were lost. Called before `changed`. */
   touched(index: number | undefined): void
   /** An interface was deleted. */
-  gone(index: number): void
+  onRemoved(index: number): void
 }
 
 const bufferLength = 65536
@@ -32,7 +32,7 @@ export function monitorLinks(loop: RawLoop, on: LinkEvents): SyscallResult<Cance
   }
   const buffer = new Uint8Array(bufferLength)
   const unwatch = loop.add(fd, () => {
-    for (const index of drain(fd, buffer, on)) on.gone(index)
+    for (const index of drain(fd, buffer, on)) on.onRemoved(index)
     on.changed()
   })
   return {

@@ -28,8 +28,8 @@ export function packetPort(loop: RawLoop): PacketPort {
         for (const changed of watchers) changed()
       },
       touched: (index) => cache.invalidate(index),
-      gone: (index) => {
-        for (const socket of sockets) if (socket.interfaceIndex === index) socket.interfaceGone()
+      onRemoved: (index) => {
+        for (const socket of sockets) if (socket.interfaceIndex === index) socket.onInterfaceRemoved()
       },
     })
     if (!monitor.ok) return monitor

@@ -83,7 +83,7 @@ export class PacketSocket {
   }
 
   /** Closes the socket and reports ENODEV. A recreated interface needs a new socket. */
-  interfaceGone(): void {
+  onInterfaceRemoved(): void {
     if (!this.#open) return
     this.close()
     this.#on.error(systemError(`interface ${this.interfaceIndex}`, errno.noDevice))

@@ -35,7 +35,7 @@ export class ThreadPriority {
   #realTime = false
   #usedMs = 0
   #checkedMs = 0
-  #calmSeconds = 0
+  #lowLoadSeconds = 0
 
   constructor(
     timers: RawLoop["timers"],
@@ -84,8 +84,8 @@ export class ThreadPriority {
   /** Checks the CPU use. Returns "settled" if the loop need not yield to Node. */
   #checkCpuUse(): "settled" | undefined {
     const share = (usedMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
-    this.#calmSeconds = share > maxCpuShare ? 0 : this.#calmSeconds + 1
-    const deserved = this.#realTime ? share <= maxCpuShare : this.#calmSeconds >= calmSeconds
+    this.#lowLoadSeconds = share > maxCpuShare ? 0 : this.#lowLoadSeconds + 1
+    const deserved = this.#realTime ? share <= maxCpuShare : this.#lowLoadSeconds >= calmSeconds
     const isChanged = deserved !== this.#realTime && this.#setPolicy(deserved).ok
     if (isChanged) this.#changed({ realTime: deserved, share })
     this.#scheduleCheck()

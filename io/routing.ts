@@ -34,7 +34,7 @@ export interface RouteLookupResult {
 
 export interface RoutingPort {
   /** All routes and rules, of both families, that carry our protocol number. */
-  ours(): SyscallResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
+  listOwned(): SyscallResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
   /** Applies the changes in order and returns one result for each. The changes are idempotent. */
   apply(changes: readonly RoutingChange[]): readonly SyscallResult<void>[]
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
@@ -43,7 +43,7 @@ export interface RoutingPort {
 
 /** Creates synchronous access to the kernel's routes and rules. `protocol` tags the entries that it manages. */
 export const routingPort = (protocol: number): RoutingPort => ({
-  ours: () => ours(protocol),
+  listOwned: () => ours(protocol),
   apply: (changes) => apply(changes, protocol),
   reach,
 })
@@ -51,7 +51,7 @@ export const routingPort = (protocol: number): RoutingPort => ({
 /** Limits a batch, because all its errors must fit into the socket's receive buffer. */
 const batchSize = 128
 
-function ours(protocol: number): ReturnType<RoutingPort["ours"]> {
+function ours(protocol: number): ReturnType<RoutingPort["listOwned"]> {
   return withNetlink((fd) => {
     filterStrictly(fd)
     const routes: KernelRoute[] = []

@@ -54,11 +54,11 @@ export function explainConnectTimeout(
     ...(signed === undefined ? [] : meanings[signed]),
     ...(minimumTtl === undefined ? [] : meanings.ttl),
   ]
-  const seen = relevant.flatMap(([name, meaning]) => {
+  const increases = relevant.flatMap(([name, meaning]) => {
     const more = (now.get(name) ?? 0) - (before.get(name) ?? 0)
     return more > 0 ? [`${more} ${more === 1 ? "segment" : "segments"} ${meaning} (${name} of this host)`] : []
   })
-  if (seen.length > 0) return seen.join("; ")
+  if (increases.length > 0) return increases.join("; ")
   const hints = [
     ...(signed === undefined ? [] : [`a wrong or missing ${signed === "md5" ? "password" : "key"} on either side`]),
     ...(minimumTtl === undefined ? [] : ["TTL security on one side only"]),

@@ -54,11 +54,11 @@ export function setIntegerOption(
   at: number,
   option: number,
   value: number,
-  what: string,
+  description: string,
 ): SyscallResult<void> {
   const bytes = new Uint8Array(Int32Array.of(value).buffer)
   const result = setsockopt(fd, at, option, bytes, bytes.length)
-  return result < 0 ? plainSyscallFailure(`setting ${what}`, result) : done
+  return result < 0 ? plainSyscallFailure(`setting ${description}`, result) : done
 }
 
 function bindToDevice(fd: number, name: string): SyscallResult<void> {
@@ -125,10 +125,10 @@ type Kind = "md5Password" | "authentication"
 
 function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): SyscallResult<void> {
   const request = encodeAoKeyRemoval(peer, key)
-  const what = "removing a TCP-AO key"
-  if (request === undefined) return plainSyscallFailure(what, errno.invalid)
+  const description = "removing a TCP-AO key"
+  if (request === undefined) return plainSyscallFailure(description, errno.invalid)
   const result = setsockopt(fd, level.tcp, tcpOption.removeAuthenticationKey, request, request.length)
-  return result < 0 && result !== errno.noEntry ? plainSyscallFailure(what, result) : done
+  return result < 0 && result !== errno.noEntry ? plainSyscallFailure(description, result) : done
 }
 
 /** Adds a TCP-AO key (RFC 5925). On a connecting socket, it becomes the current key in both directions. */
@@ -146,13 +146,13 @@ function addAuthenticationKey(
   return unsupportedByKernel("TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
 }
 
-const tooLong = (what: string): SyscallResult<void> => ({
+const tooLong = (description: string): SyscallResult<void> => ({
   ok: false,
-  error: { code: "EINVAL", message: `${what} must have 1 to ${maxKeyBytes} octets` },
+  error: { code: "EINVAL", message: `${description} must have 1 to ${maxKeyBytes} octets` },
 })
-const unsupportedByKernel = (what: string): SyscallResult<void> => ({
+const unsupportedByKernel = (description: string): SyscallResult<void> => ({
   ok: false,
-  error: { code: "ENOPROTOOPT", message: `this kernel has no ${what}` },
+  error: { code: "ENOPROTOOPT", message: `this kernel has no ${description}` },
 })
 
 /** Encodes a struct tcp_md5sig. Returns undefined if the password is too long. */

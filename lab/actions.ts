@@ -27,13 +27,13 @@ export function speakersAgree(lab: Lab): Promise<string> {
     for (const name of names) {
       const status = await fetchSpeakerStatus(debugSocket(lab.layout, name)).catch(() => undefined)
       if (!status || typeof status.gossip === "string" || !status.gossip.settled) return undefined
-      if (!names.every((other) => knows(status, other))) return undefined
+      if (!names.every((other) => hasMember(status, other))) return undefined
     }
     return names.join(", ")
   })
 }
 
-const knows = ({ gossip }: SpeakerStatus, name: string): boolean =>
+const hasMember = ({ gossip }: SpeakerStatus, name: string): boolean =>
   typeof gossip !== "string" && gossip.speakers.includes(name)
 
 /** Creates a Service and waits for its address. */
@@ -80,9 +80,9 @@ export function arpAnswerer(
   ip: string,
   options: { readonly not?: string; readonly limitMs?: number } = {},
 ): Promise<string> {
-  const who = options.not === undefined ? "a node" : `a node other than ${options.not}`
+  const expected = options.not === undefined ? "a node" : `a node other than ${options.not}`
   return until(
-    `${who} to answer ${ip.includes(":") ? "NDP" : "ARP"} for ${ip}`,
+    `${expected} to answer ${ip.includes(":") ? "NDP" : "ARP"} for ${ip}`,
     options.limitMs ?? 30_000,
     async () => {
       await clientOf(lab).forgetMac(ip)

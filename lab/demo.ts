@@ -8,16 +8,18 @@ import { watchRouterLog } from "./router-log.ts"
 import { until } from "./wait.ts"
 
 /** Runs one step of a scenario, prints its result, and returns it. */
-export type StepRunner = (what: string, run: () => Promise<string>) => Promise<string>
+export type StepRunner = (description: string, run: () => Promise<string>) => Promise<string>
 
 /** Returns a function that runs a step and prints its result and duration. */
 export function createStepRunner(report: (line: string) => void): StepRunner {
   const began = performance.now()
-  return async (what, run) => {
+  return async (description, run) => {
     const from = performance.now()
     const result = await run()
     const now = performance.now()
-    report(`${((now - began) / 1000).toFixed(2).padStart(7)} s  ok  ${what}: ${result} (${(now - from).toFixed(0)} ms)`)
+    report(
+      `${((now - began) / 1000).toFixed(2).padStart(7)} s  ok  ${description}: ${result} (${(now - from).toFixed(0)} ms)`,
+    )
     return result
   }
 }
@@ -72,9 +74,15 @@ async function addressed(lab: Lab, step: StepRunner, name: string, pool?: string
   return found ?? { ipv4: "", ipv6: "" }
 }
 
-async function reached(lab: Lab, step: StepRunner, { ipv4, ipv6 }: actions.DualStack, how: string): Promise<void> {
+async function reached(
+  lab: Lab,
+  step: StepRunner,
+  { ipv4, ipv6 }: actions.DualStack,
+  description: string,
+): Promise<void> {
   const verb = lab.network.kind === "real" ? "curl" : "resolve"
-  for (const ip of [ipv4, ipv6]) await step(`${verb} ${ip} from the client${how}`, () => actions.answered(lab, ip))
+  for (const ip of [ipv4, ipv6])
+    await step(`${verb} ${ip} from the client${description}`, () => actions.answered(lab, ip))
 }
 
 /** Runs the BGP steps. BIRD's log must show that graceful restart keeps the routes through each crash. */
@@ -91,10 +99,11 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
   const events = watchRouterLog(lab.layout, prefixes)
   const kept = (restarts: number): Promise<string> =>
     until("the router to see the session restart gracefully", 30_000, async () => {
-      const seen = events()
-      if (seen.changes.length > 0) throw new UserError(`the router's log: ${seen.changes.join("; ")}`)
+      const observed = events()
+      if (observed.changes.length > 0) throw new UserError(`the router's log: ${observed.changes.join("; ")}`)
       return (
-        seen.restarts >= restarts && `${seen.restarts} graceful restart${restarts === 1 ? "" : "s"}, 0 route changes`
+        observed.restarts >= restarts &&
+        `${observed.restarts} graceful restart${restarts === 1 ? "" : "s"}, 0 route changes`
       )
     })
   // FRR's sessions survive a crash of the speaker.
@@ -103,8 +112,8 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
     ["the BGP session's actor", "/speaker/bgp/router"],
     ["the BGP supervisor", "/speaker/bgp"],
   ] as const
-  for (const [at, [what, path]] of victims.slice(1 - own).entries()) {
-    await step(`${what} on ${victim} dies; BIRD's log`, async () => {
+  for (const [at, [description, path]] of victims.slice(1 - own).entries()) {
+    await step(`${description} on ${victim} dies; BIRD's log`, async () => {
       await killActor(debugSocket(lab.layout, victim), path)
       return kept((at + 1) * own)
     })

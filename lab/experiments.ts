@@ -14,18 +14,18 @@ export function createExperiments(lab: Lab): Experiments {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout
 
-  async function change({ what, node, broken }: Experiment): Promise<void> {
+  async function change({ target, node, broken }: Experiment): Promise<void> {
     const host = nodes.find(({ name }) => name === node)
     if (host === undefined) throw new UserError(`there is no node ${node} in this lab`)
-    if (what === "speaker") {
+    if (target === "speaker") {
       if (broken) await lab.processes.kill(node)
       else lab.startSpeaker(node)
       return
     }
-    if (what === "link") await lab.network.cutLink(host, broken)
+    if (target === "link") await lab.network.cutLink(host, broken)
     else await lab.network.cutGossip(host, broken)
-    if (broken) cut[what].add(node)
-    else cut[what].delete(node)
+    if (broken) cut[target].add(node)
+    else cut[target].delete(node)
   }
 
   /** Returns a layer 2 address that the node announces, if any. */
@@ -47,18 +47,18 @@ export function createExperiments(lab: Lab): Experiments {
   return {
     list: () =>
       nodes.flatMap(({ name: node }) => [
-        { what: "speaker", node, broken: !lab.processes.isRunning(node) },
-        { what: "link", node, broken: cut.link.has(node) },
-        { what: "gossip", node, broken: cut.gossip.has(node) },
+        { target: "speaker", node, broken: !lab.processes.isRunning(node) },
+        { target: "link", node, broken: cut.link.has(node) },
+        { target: "gossip", node, broken: cut.gossip.has(node) },
       ]),
     async change(wanted) {
-      const { what, node, broken } = wanted
-      const ip = broken && what !== "gossip" ? await addressAt(node) : undefined
+      const { target, node, broken } = wanted
+      const ip = broken && target !== "gossip" ? await addressAt(node) : undefined
       const beganMs = performance.now()
       await change(wanted)
-      const done = descriptions[what](node, broken)
+      const done = descriptions[target](node, broken)
       if (!broken) return done
-      if (what === "gossip") return `${done}; its addresses should not move`
+      if (target === "gossip") return `${done}; its addresses should not move`
       if (ip === undefined) return `${done}; no address had to move`
       const to = await arpAnswerer(lab, ip, { not: node, limitMs: failoverTimeoutMs })
       return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - beganMs)} ms, at ${to}`
@@ -66,7 +66,7 @@ export function createExperiments(lab: Lab): Experiments {
   }
 }
 
-const descriptions: Readonly<Record<Experiment["what"], (node: string, broken: boolean) => string>> = {
+const descriptions: Readonly<Record<Experiment["target"], (node: string, broken: boolean) => string>> = {
   speaker: (node, broken) => `the speaker on ${node} ${broken ? "was killed" : "starts again"}`,
   link: (node, broken) => `the link of ${node} ${broken ? "was cut" : "is up again"}`,
   gossip: (node, broken) => `gossip with ${node} ${broken ? "was cut" : "works again"}`,

@@ -48,17 +48,17 @@ const nodeAt = (lab: Lab, address: string): string =>
 
 async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
   for (const line of hints(lab)) console.log(line)
-  let seenBefore = ""
+  let previous = ""
   while (!stopped.aborted) {
-    const seen = await observe(lab).catch(() => undefined)
-    if (seen !== undefined) {
-      const services = seen.services.map(
+    const observed = await observe(lab).catch(() => undefined)
+    if (observed !== undefined) {
+      const services = observed.services.map(
         ({ name, ip, arp, answer, ok }) => `${name} ${ip ?? "pending"} ${arp ?? ""} ${ok ? answer : "no answer"}`,
       )
-      const routes = seen.routes.map(({ prefix, nextHops }) => `route ${prefix} via ${nextHops.join(", ")}`)
+      const routes = observed.routes.map(({ prefix, nextHops }) => `route ${prefix} via ${nextHops.join(", ")}`)
       const now = [...services, ...routes].join("\n")
-      if (now !== seenBefore) console.log(now)
-      seenBefore = now
+      if (now !== previous) console.log(now)
+      previous = now
     }
     await setTimeout(500, undefined, { signal: stopped }).catch(() => undefined)
   }
@@ -83,8 +83,8 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
         if (!lab.layout.nodes.some(({ name }) => lab.processes.isRunning(name)))
           return `Killed the last speaker, on ${leader}. Press r to restart the speakers.`
         const successor = await actions.arpAnswerer(lab, ip, { not: leader })
-        const tookMs = Math.round(performance.now() - killedMs)
-        return `Killed the speaker on ${leader}. Fail-over to ${successor} took ${tookMs} ms.`
+        const durationMs = Math.round(performance.now() - killedMs)
+        return `Killed the speaker on ${leader}. Fail-over to ${successor} took ${durationMs} ms.`
       },
     },
     r: {

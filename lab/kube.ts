@@ -64,8 +64,8 @@ export function kube(url: string): Kube {
     const answer = (await response.json()) as KubeObject & { message?: string; items?: KubeObject[] }
     return { status: response.status, answer }
   }
-  const check = (what: string, { status, answer }: Awaited<ReturnType<typeof call>>) => {
-    if (status >= 300) throw new UserError(`${what}: ${answer.message ?? `HTTP ${status}`}`)
+  const check = (description: string, { status, answer }: Awaited<ReturnType<typeof call>>) => {
+    if (status >= 300) throw new UserError(`${description}: ${answer.message ?? `HTTP ${status}`}`)
     return answer
   }
   const pathOf = (object: KubeObject) => {

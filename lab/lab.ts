@@ -88,7 +88,7 @@ export async function startLab(
 
     let lastStatusWrite = Promise.resolve()
     const processes: ProcessTable = processTable(layout.directory, {
-      exited: (name, how) => on.report(`${name} exited (${how}) and is being restarted`),
+      exited: (name, exitStatus) => on.report(`${name} exited (${exitStatus}) and is being restarted`),
       // Update the Pod's status in order, as a kubelet would. Errors occur only during shutdown.
       changed: (name, running) => {
         const host = layout.nodes.find((node) => node.name === name)

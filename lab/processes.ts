@@ -62,7 +62,7 @@ interface Entry {
 export function processTable(
   directory: string,
   on: {
-    exited(name: string, how: string): void
+    exited(name: string, exitStatus: string): void
     /** Called at every start and exit. */
     changed?(name: string, running: boolean): void
   },
@@ -78,12 +78,12 @@ export function processTable(
     if (child.pid !== undefined) fs.writeFileSync(`${directory}/${program.name}.pid`, `${child.pid}\n`)
     entry.startedMs = performance.now()
     on.changed?.(program.name, true)
-    const ended = (how: string) => {
+    const ended = (exitStatus: string) => {
       if (entry.child !== child) return
       entry.child = undefined
       on.changed?.(program.name, false)
       if (!entry.wanted) return
-      on.exited(program.name, how)
+      on.exited(program.name, exitStatus)
       // Delay the restart after an early exit, to avoid a hot loop.
       const delayMs = performance.now() - entry.startedMs > 5_000 ? 0 : 1_000
       setTimeout(() => {

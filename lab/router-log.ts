@@ -26,9 +26,9 @@ export function routerEvents(text: string, prefixes: readonly string[]): RouterE
   let restarts = 0
   for (const line of text.split("\n")) {
     if (line.includes(": Neighbor graceful restart done")) restarts++
-    const [, about, word, prefix] = /<TRACE> (\S+ [<>]) (\w+) (?:\[\w+\] )?(\S+\/\d+) /.exec(line) ?? []
+    const [, direction, word, prefix] = /<TRACE> (\S+ [<>]) (\w+) (?:\[\w+\] )?(\S+\/\d+) /.exec(line) ?? []
     if (prefix === undefined || word === "ignored" || !prefixes.includes(prefix)) continue
-    changes.push(`${about} ${word} ${prefix}`)
+    changes.push(`${direction} ${word} ${prefix}`)
   }
   return { changes, restarts }
 }

@@ -39,8 +39,8 @@ export async function installed(program: string): Promise<boolean> {
  * @throws {UserError} at the first that fails.
  */
 export async function ipBatch(namespace: string | undefined, commands: readonly string[]): Promise<void> {
-  const where = namespace === undefined ? [] : ["-n", namespace]
-  const ran = await run("ip", [...where, "-batch", "-"], { input: `${commands.join("\n")}\n` })
+  const namespaceArgs = namespace === undefined ? [] : ["-n", namespace]
+  const ran = await run("ip", [...namespaceArgs, "-batch", "-"], { input: `${commands.join("\n")}\n` })
   if (ran.code !== 0) throw new UserError(`the network of the lab cannot be built: ${firstLine(ran.error)}`)
 }
 

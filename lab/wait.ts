@@ -6,7 +6,7 @@ import { setTimeout } from "node:timers/promises"
  * @throws {UserError} after `limitMs`.
  */
 export async function until<T>(
-  what: string,
+  description: string,
   limitMs: number,
   poll: () => Promise<T | undefined | false>,
   everyMs = 50,
@@ -16,7 +16,7 @@ export async function until<T>(
     const answer = await poll()
     if (answer !== undefined && answer !== false) return answer
     if (performance.now() > end)
-      throw new UserError(`timed out after ${(limitMs / 1000).toFixed(0)} s waiting for ${what}`)
+      throw new UserError(`timed out after ${(limitMs / 1000).toFixed(0)} s waiting for ${description}`)
     await setTimeout(everyMs)
   }
 }

@@ -302,7 +302,7 @@ export interface DatagramSocket {
 /** Manages kernel routes and policy rules. A protocol number identifies Troupe's entries, also after a crash. */
 export interface RoutingPort {
   /** Lists Troupe's routes and rules of both address families. */
-  ours(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
+  listOwned(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
   /** Applies the changes in order and returns one result for each. The changes are idempotent. */
   apply(changes: readonly RoutingChange[]): readonly Outcome<void>[]
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
@@ -345,7 +345,7 @@ export interface HostPort {
   /** Lists entries of the ARP and NDP tables. */
   neighbours(limit: number): Outcome<readonly HostNeighbour[]>
   /** Lists IPv4 unicast routes of all tables. */
-  ways(limit: number): Outcome<readonly HostRoute[]>
+  listRoutes(limit: number): Outcome<readonly HostRoute[]>
   /** Returns whether a packet on this interface passes the reverse path filter. `to` must be a local address. */
   accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */

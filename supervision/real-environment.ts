@@ -57,9 +57,9 @@ function createSecureRandom(): Random {
   }
 }
 
-const unsupported = (what: string): { readonly ok: false; readonly error: NetworkError } => ({
+const unsupported = (description: string): { readonly ok: false; readonly error: NetworkError } => ({
   ok: false,
-  error: { code: "ENOSYS", message: `this thread has no ${what}` },
+  error: { code: "ENOSYS", message: `this thread has no ${description}` },
 })
 const unavailable = unsupported("packet sockets")
 const noPackets: PacketPort = {

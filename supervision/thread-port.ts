@@ -51,7 +51,7 @@ export class ThreadPort implements ThreadLink {
   readonly #requests = new Map<number, (value: unknown) => void>()
   #out: ThreadEnvelope[] = []
   #credit = window
-  #owed = 0
+  #unacknowledged = 0
   #id = 0
   #closed: Exit | undefined
 
@@ -90,10 +90,10 @@ export class ThreadPort implements ThreadLink {
   }
 
   received(batch: readonly ThreadEnvelope[]): void {
-    for (const wire of batch) this.#receive(wire)
-    if (this.#owed < window / 4) return
-    this.#enqueue({ kind: "credit", count: this.#owed })
-    this.#owed = 0
+    for (const envelope of batch) this.#receive(envelope)
+    if (this.#unacknowledged < window / 4) return
+    this.#enqueue({ kind: "credit", count: this.#unacknowledged })
+    this.#unacknowledged = 0
   }
 
   /** Sends a control message immediately, so that a pong does not wait for the end of the time slice. */
@@ -105,8 +105,8 @@ export class ThreadPort implements ThreadLink {
   close(exit: Exit): void {
     if (this.#closed !== undefined) return
     this.#closed = exit
-    for (const wire of this.#out) {
-      if (wire.kind === "message") this.#options.kernel.deadLetter(wire.to, wire.message, "stopped")
+    for (const envelope of this.#out) {
+      if (envelope.kind === "message") this.#options.kernel.deadLetter(envelope.to, envelope.message, "stopped")
     }
     this.#out = []
     for (const cancel of this.#watchedByPeer.values()) cancel()
@@ -125,64 +125,64 @@ export class ThreadPort implements ThreadLink {
       this.#options.post(batch)
     } catch {
       // A message cannot be cloned. Send them separately, so that only that one is lost.
-      for (const wire of batch) this.#postAlone(wire)
+      for (const envelope of batch) this.#postSingle(envelope)
     }
   }
 
-  #postAlone(wire: ThreadEnvelope): void {
+  #postSingle(envelope: ThreadEnvelope): void {
     try {
-      this.#options.post([wire])
+      this.#options.post([envelope])
     } catch (error) {
-      if (wire.kind !== "message") throw error
+      if (envelope.kind !== "message") throw error
       this.#credit++
-      this.#options.kernel.deadLetter(wire.to, wire.message, "not-cloneable")
+      this.#options.kernel.deadLetter(envelope.to, envelope.message, "not-cloneable")
       this.#options.kernel.log.error("message cannot cross to another thread", {
-        to: wire.to.path,
+        to: envelope.to.path,
         error: String(error),
       })
     }
   }
 
-  #receive(wire: ThreadEnvelope): void {
+  #receive(envelope: ThreadEnvelope): void {
     const { kernel } = this.#options
-    switch (wire.kind) {
+    switch (envelope.kind) {
       case "message":
-        this.#owed++
-        return kernel.deliver(wire.to, wire.message, wire.urgent)
+        this.#unacknowledged++
+        return kernel.deliver(envelope.to, envelope.message, envelope.urgent)
       case "credit":
-        this.#credit += wire.count
+        this.#credit += envelope.count
         return
       case "watch": {
-        const { id } = wire
+        const { id } = envelope
         let fired = false
         const cancel = kernel.watch(
-          wire.target,
+          envelope.target,
           (exit) => {
             fired = true
             this.#watchedByPeer.delete(id)
             this.#enqueue({ kind: "exit", id, exit })
           },
-          wire.early,
+          envelope.early,
         )
         if (!fired) this.#watchedByPeer.set(id, cancel)
         return
       }
       case "unwatch":
-        this.#watchedByPeer.get(wire.id)?.()
-        this.#watchedByPeer.delete(wire.id)
+        this.#watchedByPeer.get(envelope.id)?.()
+        this.#watchedByPeer.delete(envelope.id)
         return
       case "exit": {
-        const onExit = this.#watches.get(wire.id)
-        this.#watches.delete(wire.id)
-        return onExit?.(wire.exit)
+        const onExit = this.#watches.get(envelope.id)
+        this.#watches.delete(envelope.id)
+        return onExit?.(envelope.exit)
       }
       case "request":
-        void this.#answer(wire.request).then((value) => this.#enqueue({ kind: "reply", id: wire.id, value }))
+        void this.#answer(envelope.request).then((value) => this.#enqueue({ kind: "reply", id: envelope.id, value }))
         return
       case "reply": {
-        const reply = this.#requests.get(wire.id)
-        this.#requests.delete(wire.id)
-        return reply?.(wire.value)
+        const reply = this.#requests.get(envelope.id)
+        this.#requests.delete(envelope.id)
+        return reply?.(envelope.value)
       }
       case "hello":
       case "ready":
@@ -190,7 +190,7 @@ export class ThreadPort implements ThreadLink {
       case "pong":
       case "stop":
       case "ended":
-        return this.#options.control(wire)
+        return this.#options.control(envelope)
     }
   }
 
@@ -208,9 +208,9 @@ export class ThreadPort implements ThreadLink {
     })
   }
 
-  #enqueue(wire: ThreadEnvelope): void {
+  #enqueue(envelope: ThreadEnvelope): void {
     if (this.#closed !== undefined) return
     if (this.#out.length === 0) this.#options.kernel.queue.afterSlice(() => this.flush())
-    this.#out.push(wire)
+    this.#out.push(envelope)
   }
 }

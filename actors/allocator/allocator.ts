@@ -247,7 +247,7 @@ function remove(state: AllocatorState, key: ServiceKey, context: AllocatorContex
   context.log.info("service deleted", { event: "serviceDeleted", service: key })
   if (assignment !== undefined && state.config.history !== undefined) {
     const atMs = context.environment.clock.wallMs()
-    context.send(state.config.history, { kind: "service-gone", atMs, service: key, ips: assignment.addresses })
+    context.send(state.config.history, { kind: "service-deleted", atMs, service: key, ips: assignment.addresses })
   }
   if (isCertain) for (const pool of assignment?.byPool.keys() ?? []) onAddressReleased(state, pool)
   else onAddressReleased(state)

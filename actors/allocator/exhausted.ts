@@ -7,11 +7,11 @@ import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 type State = Pick<AllocatorState, "directory" | "running">
 
 /** Caches the pools that a decision found exhausted, unless an address was released during the decision. */
-export function cacheExhaustedPools(state: State, because: readonly AllocationReason[], mayHaveChanged: boolean): void {
+export function cacheExhaustedPools(state: State, reasons: readonly AllocationReason[], mayHaveChanged: boolean): void {
   if (mayHaveChanged) return
   const { exhausted } = state.directory
-  const found = because.flatMap((reason) => {
-    if (reason.kind !== "pool-passed-over" || reason.reasons === "auto-assign-off") return []
+  const found = reasons.flatMap((reason) => {
+    if (reason.kind !== "pool-skipped" || reason.reasons === "auto-assign-off") return []
     const { pool, reasons: refusal } = reason
     return refusal.kind === "pool-exhausted" && refusal.free.length === 0 && !exhausted.has(pool) ? [pool] : []
   })

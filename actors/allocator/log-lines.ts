@@ -9,8 +9,8 @@ export interface LogLine {
 }
 
 /** Returns the log lines for a decision. Messages and keys match MetalLB's controller where it has them. */
-export function logLinesOf(because: readonly AllocationReason[], events: readonly EventDraft[]): readonly LogLine[] {
-  return [...because.flatMap(linesOf), ...events.flatMap(deprecation)]
+export function logLinesOf(reasons: readonly AllocationReason[], events: readonly EventDraft[]): readonly LogLine[] {
+  return [...reasons.flatMap(linesOf), ...events.flatMap(deprecation)]
 }
 
 const clearing = (level: Severity, message: string, fields: LogLine["fields"]): LogLine => ({
@@ -88,7 +88,7 @@ function linesOf(reason: AllocationReason): readonly LogLine[] {
       ]
     case "family-changed":
     case "kept":
-    case "pool-passed-over":
+    case "pool-skipped":
       return []
     default:
       return reason satisfies never

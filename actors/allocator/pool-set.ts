@@ -32,7 +32,7 @@ export function applyPoolConfiguration(
     const texts = errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
     const message = `configuration error: ${errors.map(({ text }) => text).join("\n")}`
     report(state, { status: "False", reason: "ConfigurationError", message }, "refused", context)
-    context.log.error("failed to parse the configuration", { op: "setConfig", error: errors[0]?.text, faults: texts })
+    context.log.error("failed to parse the configuration", { op: "setConfig", error: errors[0]?.text, errors: texts })
     return
   }
   state.errors = []
@@ -62,7 +62,7 @@ function report(
   const hasChanged = !isDeepStrictEqual(state.reported, condition)
   const { history } = state.config
   if (history !== undefined && (hasChanged || result === "adopted"))
-    context.send(history, { kind: "configuration-judged", atMs: context.environment.clock.wallMs(), condition })
+    context.send(history, { kind: "configuration-checked", atMs: context.environment.clock.wallMs(), condition })
   if (!hasChanged) return
   state.reported = condition
   context.send(state.config.writer, { kind: "configuration-report", condition })

@@ -199,7 +199,7 @@ function recordVerdict(
 
 /** Drops the reasons for skipped pools. Their number grows with pools times Services. */
 function withoutSkippedPools(verdict: AllocationVerdict | undefined): AllocationVerdict | undefined {
-  return verdict && { ...verdict, reasons: verdict.reasons.filter(({ kind }) => kind !== "pool-passed-over") }
+  return verdict && { ...verdict, reasons: verdict.reasons.filter(({ kind }) => kind !== "pool-skipped") }
 }
 
 /** Requeues Services that wait for an address. Omit `pool` if it is unknown. */

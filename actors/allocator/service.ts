@@ -258,7 +258,7 @@ function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
   { decision, reasons }: AllocationVerdict,
-  on: Omit<AllocationInputs, "service">,
+  inputs: Omit<AllocationInputs, "service">,
   overwrittenBy: string | undefined,
   context: Self,
 ): boolean {
@@ -285,7 +285,7 @@ function applyVerdict(
       decision,
       reasons,
       ...(overwrittenBy !== undefined && { overwrittenBy }),
-      on: { service: effective, ...on },
+      inputs: { service: effective, ...inputs },
     }
     context.send(history, { kind: "addresses-decided", ...decided })
   }

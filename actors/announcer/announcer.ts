@@ -115,7 +115,8 @@ function onEndpoints(
 ): void {
   const { facts, view } = state
   const { service } = facts.records.get(key) ?? {}
-  const mayWait = facts.synced && view?.standings === true && service !== undefined && hasLocalTrafficPolicy(service)
+  const mayWait =
+    facts.synced && view?.hasFailoverRanks === true && service !== undefined && hasLocalTrafficPolicy(service)
   const before = { counted: facts.endpoints.get(key), young: facts.young.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
   const { counted, young } = mayWait ? countEndpoints(all, before, nowMs) : { counted: all, young: undefined }
@@ -163,7 +164,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     case "connection":
       state.facts = { ...facts, connection: { connected: message.connected, reason: message.reason } }
       return
-    case "api-gone":
+    case "api-exited":
       state.facts = { ...facts, listedEndpoints: new Set() }
       return
     case "members": {
@@ -247,7 +248,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       state.drain = { ...drain, leaving: true, replyTo, waitingFor: waitingFor ?? new Set() }
       return
     }
-    case "about-service":
+    case "get-service-details":
       return context.send(message.replyTo, collectServiceDetails(facts, state.members.byName, message.key))
     case "status":
       return context.send(message.replyTo, buildSpeakerStatus(state, message.bgp, message.query))
@@ -281,12 +282,12 @@ function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): v
   const { next, verdict } = applyResources(configuration, configuration.facts, config, announcementsOf(facts.records))
   state.configuration = next
   logConfigurationVerdict(verdict, configuration, context.log)
-  if (verdict.kind === "accepted") context.send(config.keeper, verdict)
+  if (verdict.kind === "accepted") context.send(config.stateHolder, verdict)
   const { reported: condition } = next
   if (condition === undefined) return
   const isChanged = condition !== configuration.reported
   if (config.history !== undefined && (isChanged || verdict.kind === "accepted"))
-    context.send(config.history, { kind: "configuration-judged", atMs: context.environment.clock.wallMs(), condition })
+    context.send(config.history, { kind: "configuration-checked", atMs: context.environment.clock.wallMs(), condition })
   if (!isChanged) return
   config.api.reportConfiguration({ component: "speaker", nodeName, condition })
 }
@@ -296,8 +297,8 @@ function onSpeakerPods(state: AnnouncerState, podIPs: readonly string[], context
   if (isDeepStrictEqual(addresses, state.members.speakerAddresses)) return
   state.members = { ...state.members, speakerAddresses: addresses }
   const { membership } = state.members
-  if (membership.heard !== undefined)
-    onMembership(state, receiveMembers(membership, membership.heard, addresses), context)
+  if (membership.received !== undefined)
+    onMembership(state, receiveMembers(membership, membership.received, addresses), context)
 }
 
 /**
@@ -311,7 +312,7 @@ function joinWhenReady(state: AnnouncerState, context: Context<AnnouncerMessage>
   if (joined === undefined && !canDecide(state)) return
   state.members = { ...members, joined: speakerAddresses }
   context.send(config.gossip, { kind: "peers", addresses: speakerAddresses })
-  if (membership.heard !== undefined && !membership.settled) scheduleAcceptMembers(state, context)
+  if (membership.received !== undefined && !membership.settled) scheduleAcceptMembers(state, context)
 }
 
 /** A node with little CPU time needs some seconds to start. */
@@ -339,7 +340,7 @@ function onMembership(state: AnnouncerState, membership: Membership, context: Co
   const { members, facts, config } = state
   state.members = withMembership(members, membership, facts.nodes, config.nodeName)
   if (membership.settled) context.timers.cancel("settle")
-  else if (members.membership.heard === undefined) scheduleAcceptMembers(state, context)
+  else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
   yieldToWitness(state, context)
 }
 
@@ -363,7 +364,7 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
 function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: Context<AnnouncerMessage>): void {
   const known = state.layer2.report
   state.layer2 = withReport(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.wire, report.wire)) updateClaims(state, context)
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateClaims(state, context)
   publishToWitness(state, context)
 }
 
@@ -374,8 +375,8 @@ function onLayer2Event(state: AnnouncerState, message: Layer2Event, context: Con
   if (config.history !== undefined) context.send(config.history, message)
   recordHandOverEnd(drain, message)
   recordOwnershipChange(layer2, message, nowMs)
-  const { what } = message.event
-  if (what === "taken-over" || what === "yielded") {
+  const { kind } = message.event
+  if (kind === "taken-over" || kind === "yielded") {
     context.timers.set("claims", claimTakenAfterMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return

@@ -20,7 +20,7 @@ export interface SpeakerConfiguration {
   readonly snapshot: Snapshot | undefined
   /** True if the newest resources were rejected. */
   readonly stale: boolean
-  readonly faults: readonly string[]
+  readonly errors: readonly string[]
   /** The announced Service that would lose its pool under the newest resources. */
   readonly refusedFor: ServiceKey | undefined
   /** The condition last written to the ConfigurationState. */
@@ -36,7 +36,7 @@ export const initialConfiguration = (nowMs: () => number): SpeakerConfiguration 
   peerNames: new Set(),
   snapshot: undefined,
   stale: false,
-  faults: [],
+  errors: [],
   refusedFor: undefined,
   reported: undefined,
   updateErrors: 0,
@@ -47,7 +47,7 @@ export type ConfigurationVerdict =
   /** `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: Snapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
-  | { readonly kind: "invalid"; readonly faults: readonly ValidationError[] }
+  | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
   /** The resources are valid, but an announced Service would lose its pool. They are retried when the announcements change. */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
@@ -59,7 +59,7 @@ export function decideConfiguration(
   announcements: Announcements,
 ): ConfigurationVerdict {
   const compiled = compile(facts, { nodeName, mode })
-  if (!compiled.ok) return { kind: "invalid", faults: compiled.error }
+  if (!compiled.ok) return { kind: "invalid", errors: compiled.error }
   const snapshot = compiled.value
   const notes = findModeWarnings(mode, facts).map(({ text }) => text)
   if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
@@ -76,7 +76,7 @@ export function decideConfiguration(
 export function toConfigurationCondition(verdict: ConfigurationVerdict): ConfigurationCondition {
   const texts =
     verdict.kind === "invalid"
-      ? verdict.faults.map(({ text }) => text)
+      ? verdict.errors.map(({ text }) => text)
       : verdict.kind === "refused"
         ? [describeRefusal(verdict.service)]
         : undefined
@@ -119,7 +119,7 @@ export function applyResources(
     ...configuration,
     snapshot: verdict.kind === "accepted" ? verdict.snapshot : snapshot,
     stale: verdict.kind === "invalid" || verdict.kind === "refused",
-    faults: errorTextsOf(verdict),
+    errors: errorTextsOf(verdict),
     refusedFor: refused,
     updateErrors: configuration.updateErrors + (refused === undefined || refused === refusedFor ? 0 : 1),
     reported: isDeepStrictEqual(condition, reported) ? reported : condition,
@@ -128,7 +128,7 @@ export function applyResources(
 }
 
 function errorTextsOf(verdict: ConfigurationVerdict): readonly string[] {
-  if (verdict.kind === "invalid") return verdict.faults.map(formatConfigurationError)
+  if (verdict.kind === "invalid") return verdict.errors.map(formatConfigurationError)
   return verdict.kind === "refused" ? [describeRefusal(verdict.service)] : []
 }
 
@@ -146,8 +146,8 @@ export function logConfigurationVerdict(
     case "unchanged":
       return log.debug("configuration did not change, ignoring")
     case "invalid": {
-      const faults = errorTextsOf(verdict)
-      return log.error("failed to parse the configuration", { error: faults[0], faults })
+      const errors = errorTextsOf(verdict)
+      return log.error("failed to parse the configuration", { error: errors[0], errors })
     }
     case "refused":
       if (refusedFor === verdict.service) return

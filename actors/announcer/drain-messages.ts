@@ -7,7 +7,7 @@ export interface ShutdownPlan {
   /** The number of Services that another node takes over. */
   readonly followed: number
   /** Layer 2 Services that no other node can announce. */
-  readonly alone: readonly ServiceKey[]
+  readonly withoutSuccessor: readonly ServiceKey[]
 }
 
 /** The progress of a drain on this node. */
@@ -16,7 +16,7 @@ export interface DrainStatus {
   /** True if `troupe drain` drained this node. */
   readonly command: boolean
   /** The reason why this node may not announce. Absent if it is eligible. */
-  readonly fault?: IneligibleReason
+  readonly ineligibleReason?: IneligibleReason
   readonly services: readonly DrainedService[]
   /** The number of prefixes that are still advertised, by peer. */
   readonly routes: Readonly<Record<string, number>>
@@ -32,13 +32,13 @@ export interface DrainedService {
   /**
    * - `announced`: this node announces it and is not drained.
    * - `handing-over`: this node answers until `to` takes over.
-   * - `gone`: other nodes announce it.
-   * - `stays`: this node is drained and still announces it, because the next speakers do not support drains.
-   * - `nobody`: no other node can announce it.
+   * - `moved`: other nodes announce it.
+   * - `retained`: this node is drained and still announces it, because the next speakers do not support drains.
+   * - `unannounced`: no other node can announce it.
    */
-  readonly state: "announced" | "handing-over" | "gone" | "stays" | "nobody"
+  readonly state: "announced" | "handing-over" | "moved" | "retained" | "unannounced"
   /** The layer 2 leader after the drain. Absent if there is none, and for BGP. */
   readonly to?: string
   /** True if no other node can announce the Service. */
-  readonly alone: boolean
+  readonly isOnlyCandidate: boolean
 }

@@ -31,7 +31,7 @@ export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersSta
   return omitUndefined({
     node,
     command: drain.drained,
-    fault: view && findIneligibleReason(view, node),
+    ineligibleReason: view && findIneligibleReason(view, node),
     services: services.sort((a, b) => (`${a.service} ${a.protocol}` < `${b.service} ${b.protocol}` ? -1 : 1)),
     routes,
     done: isEmpty && drain.waitingFor === undefined && Object.keys(routes).length === 0,
@@ -49,7 +49,7 @@ function statusesOf(
   if (decided === undefined || service === undefined) return []
   const { facts, drain, layer2 } = state
   const endpoints = facts.endpoints.get(service.key)
-  const scope = { shared, shortlist: drained.unaware === undefined ? decided.shortlist : undefined }
+  const scope = { shared, shortlist: drained.withoutDrainSupport === undefined ? decided.shortlist : undefined }
   const { decision: now } = decideService(service, endpoints, view, scope)
   const { decision: then } = decideService(service, endpoints, drained, scope)
   if (now.kind !== "considered" || then.kind !== "considered") return []
@@ -86,9 +86,9 @@ function layer2Status(
   const wasHere = ips.some(wasOwn) && (isDrained || !isDone)
   const nobody = to === undefined && !isHere && isOnlyDrained(now.layer2, nodeName)
   if (!isHere && !wasHere && !nobody) return undefined
-  const here = isDrained ? "stays" : "announced"
-  const state = isHere ? here : nobody ? "nobody" : isDone ? "gone" : "handing-over"
-  return { service: service.key, protocol: "layer2", ips, state, ...(to && { to }), alone: to === undefined }
+  const localState = isDrained ? "retained" : "announced"
+  const state = isHere ? localState : nobody ? "unannounced" : isDone ? "moved" : "handing-over"
+  return { service: service.key, protocol: "layer2", ips, state, ...(to && { to }), isOnlyCandidate: to === undefined }
 }
 
 function bgpStatus(
@@ -97,18 +97,20 @@ function bgpStatus(
   view: ClusterView,
 ): DrainedService | undefined {
   const isHere = announcement?.bgp !== undefined
-  const dropped = now.bgp.reasons.some((reason) => reason.rule === "node-fault" && isTroupeOnlyReason(reason.fault))
+  const dropped = now.bgp.reasons.some(
+    (reason) => reason.rule === "node-ineligible" && isTroupeOnlyReason(reason.reason),
+  )
   if (!isHere && !dropped) return undefined
   const pool = findServicePool(now.ips, view.snapshot, service.labels)
   const { speakers, nodes, nodeName } = view
   const others = [...(speakers === "off" || speakers === "unknown" ? nodes.keys() : speakers)]
-  const alone = !others.some(
+  const isOnlyCandidate = !others.some(
     (other) =>
       other !== nodeName &&
       pool !== undefined &&
       decideBgp(service, now.ips, pool, endpoints.get(service.key), { ...view, nodeName: other }).decision.kind ===
         "announce",
   )
-  const state = isHere ? "announced" : alone ? "nobody" : "gone"
-  return { service: service.key, protocol: "bgp", ips: now.ips, state, alone }
+  const state = isHere ? "announced" : isOnlyCandidate ? "unannounced" : "moved"
+  return { service: service.key, protocol: "bgp", ips: now.ips, state, isOnlyCandidate }
 }

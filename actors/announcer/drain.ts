@@ -23,7 +23,7 @@ export interface DrainState {
   /** True if `troupe drain` drained this node. */
   readonly drained: boolean
   /** True if the node metadata in gossip shows the drain. */
-  readonly marked: boolean
+  readonly isPublished: boolean
   /** True while the speaker shuts down. */
   readonly leaving: boolean
   /** The Services to decide before the drain is published. Undefined once it is published. */
@@ -32,19 +32,19 @@ export interface DrainState {
   readonly replyTo: ActorRef<ShutdownPlan> | undefined
   /** The start time of each hand-over whose result the layer 2 thread has not reported. */
   readonly handingOver: Map<string, number>
-  /** Counts hand-overs that the new leader confirmed (`heard`), and those that timed out. */
-  readonly handOvers: { heard: number; unheard: number }
+  /** Counts hand-overs that the new leader confirmed (`confirmed`), and those that timed out. */
+  readonly handOvers: { confirmed: number; timeout: number }
 }
 
 /** Creates the drain state. Its collections and counters are mutated in place, because a drain may move 10,000 addresses. */
 export const initialDrainState = (): DrainState => ({
   drained: false,
-  marked: false,
+  isPublished: false,
   leaving: false,
   waitingFor: undefined,
   replyTo: undefined,
   handingOver: new Map(),
-  handOvers: { heard: 0, unheard: 0 },
+  handOvers: { confirmed: 0, timeout: 0 },
 })
 
 /** Returns the Services that a drain waits for: those with a running actor, or none if nothing can be decided yet. */
@@ -63,13 +63,13 @@ export function recordDrainDecision(
 /** Summarizes which Services other nodes take over at shutdown. */
 export function planShutdown(records: ServiceRecords, { table }: Layer2Publication): ShutdownPlan {
   let followed = 0
-  const alone: ServiceKey[] = []
+  const withoutSuccessor: ServiceKey[] = []
   for (const [key, { decided }] of records) {
     if (decided?.isStopping !== true) continue
-    if (!decided.canHandOver) alone.push(key)
+    if (!decided.canHandOver) withoutSuccessor.push(key)
     else if (decided.ips.some((ip) => table.entries.get(ip)?.role === "handing-over")) followed++
   }
-  return { kind: "prepared", followed, alone: alone.sort() }
+  return { kind: "prepared", followed, withoutSuccessor: withoutSuccessor.sort() }
 }
 
 /** The thread ends a hand-over after two seconds. This time-out covers a thread that crashes before it reports. */
@@ -89,10 +89,10 @@ export function recordHandOverStart(
 
 /** Records that a hand-over has completed or timed out. */
 export function recordHandOverEnd({ handingOver, handOvers }: DrainState, { event }: Layer2Event): void {
-  if (event.what !== "handed-over") return
+  if (event.kind !== "handed-over") return
   handingOver.delete(event.ip)
-  if (event.mac === undefined) handOvers.unheard++
-  else handOvers.heard++
+  if (event.mac === undefined) handOvers.timeout++
+  else handOvers.confirmed++
 }
 
 /** Returns true while this node still answers for an address whose leader is another node. */
@@ -103,23 +103,23 @@ export const isHandingOver = (
   nowMs: number,
 ): boolean =>
   nowMs - (handingOver.get(ip) ?? Number.NEGATIVE_INFINITY) < handOverWithinMs ||
-  report?.wire?.handingOver?.includes(ip) === true
+  report?.liveness?.handingOver?.includes(ip) === true
 
 /** Returns the nodes that are drained by command, and the live speakers that do not support drains, such as MetalLB's. */
 export function findDrainedNodes(
   { drained: own }: DrainState,
   { byName }: KnownMembers,
   nodeName: string,
-): Pick<ClusterView, "drained" | "unaware"> {
+): Pick<ClusterView, "drained" | "withoutDrainSupport"> {
   const drained = new Set<string>(own ? [nodeName] : [])
-  const unaware = new Set<string>()
-  for (const { name, state, mark } of byName.values()) {
+  const withoutDrainSupport = new Set<string>()
+  for (const { name, state, nodeMeta } of byName.values()) {
     if (name === nodeName || (state !== "alive" && state !== "suspect")) continue
-    if (mark?.drained === true) drained.add(name)
-    if (mark === undefined || mark.version < drainVersion) unaware.add(name)
+    if (nodeMeta?.drained === true) drained.add(name)
+    if (nodeMeta === undefined || nodeMeta.version < drainVersion) withoutDrainSupport.add(name)
   }
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,
-    unaware: unaware.size > 0 ? unaware : undefined,
+    withoutDrainSupport: withoutDrainSupport.size > 0 ? withoutDrainSupport : undefined,
   })
 }

@@ -39,16 +39,16 @@ export function collectElectionFacts(
 ): ElectionFacts | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, NodeMeta>()
-  for (const { name, state: is, mark } of members.byName.values()) {
+  for (const { name, state: is, nodeMeta } of members.byName.values()) {
     const isAlive = is === "alive" || is === "suspect"
-    if (mark !== undefined) metas.set(name, mark)
-    if (!isAlive || (mark !== undefined && mark.version >= policiesVersion)) continue
-    const what = mark === undefined ? "is not a Troupe speaker" : "does not support election policies"
-    return { kind: "off", why: `${name} ${what}` }
+    if (nodeMeta !== undefined) metas.set(name, nodeMeta)
+    if (!isAlive || (nodeMeta !== undefined && nodeMeta.version >= policiesVersion)) continue
+    const problem = nodeMeta === undefined ? "is not a Troupe speaker" : "does not support election policies"
+    return { kind: "off", reason: `${name} ${problem}` }
   }
   const liveness = livenessOf(config, members)
   if (liveness === "on") return buildElectionFacts(metas, spread)
-  return { kind: "off", why: `fast fail-over is off (${liveness?.off ?? "not configured"})` }
+  return { kind: "off", reason: `fast fail-over is off (${liveness?.off ?? "not configured"})` }
 }
 
 const usesPolicy = ({ pools }: Snapshot, which: (policy: string) => boolean): boolean =>
@@ -100,6 +100,6 @@ function spreadEntry(
   return {
     ip: context.ips[0],
     fit: preferred(nodes.filter((node) => findMetallbExclusion(node, context) === undefined)),
-    able: preferred(nodes.filter((node) => findExclusion(node, context, speakers) === undefined)),
+    candidates: preferred(nodes.filter((node) => findExclusion(node, context, speakers) === undefined)),
   }
 }

@@ -24,7 +24,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, facts, members, layer2, drain, spreading } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
-  const { drained, unaware } = findDrainedNodes(drain, members, config.nodeName)
+  const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // Speakers without drain support are relevant only during a drain.
   const matters = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
   return omitUndefined({
@@ -37,18 +37,19 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
       members.byName
         .values()
         .some(
-          (member) => member.name !== config.nodeName && member.mark === undefined && memberStateOf(member) === "alive",
+          (member) =>
+            member.name !== config.nodeName && member.nodeMeta === undefined && memberStateOf(member) === "alive",
         ) || undefined,
     nodesWithoutPeer: nodesWithoutPeer(state),
     interfaces: layer2.report && namedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
     masters: namedPorts(snapshot, layer2.report?.masters),
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
-    standings: livenessOf(config, members) === "on" || undefined,
+    hasFailoverRanks: livenessOf(config, members) === "on" || undefined,
     election: collectElectionFacts(config, snapshot, members, spreading),
     downLinks: livenessOf(config, members) === "on" ? downLinksIn(members) : undefined,
     drained,
-    unaware: matters ? unaware : undefined,
+    withoutDrainSupport: matters ? withoutDrainSupport : undefined,
     leaving: drain.leaving || undefined,
   })
 }
@@ -120,7 +121,7 @@ function logElection(
   if (now.kind === "on") return log.info("election policies are active", { event: "electionPolicies" })
   log.warn("election policies are off; MetalLB's hash elects the leaders", {
     event: "electionPolicies",
-    reason: now.why,
+    reason: now.reason,
   })
 }
 
@@ -260,13 +261,13 @@ export function onDecided(
   message: DecisionResult,
   context: Context<AnnouncerMessage>,
 ): void {
-  const { key, outcome, on } = message
+  const { key, outcome, on: inputs } = message
   const { announcement } = outcome
   const { records } = facts
   pending.deciding.end(key, "success")
   const record = records.get(key)
   if (record === undefined) return
-  if (record.requested === on) record.requested = undefined
+  if (record.requested === inputs) record.requested = undefined
   for (const one of [record.decided, outcome]) {
     for (const ip of one?.ips ?? []) pending.addresses.add(ip)
     if (announcement !== record.decided?.announcement)
@@ -278,7 +279,7 @@ export function onDecided(
   if (config.history !== undefined && announcement !== before) {
     const atMs = context.environment.clock.wallMs()
     const { verdict } = message
-    const changed = { atMs, service: key, before, after: announcement, verdict, on }
+    const changed = { atMs, service: key, before, after: announcement, verdict, inputs }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
   updateRecord(facts, key, record, { decided: outcome })
@@ -286,7 +287,7 @@ export function onDecided(
   const { loadBalancerClass } = config
   if (
     announcement === undefined &&
-    !isManagedService(on.service, loadBalancerClass) &&
+    !isManagedService(inputs.service, loadBalancerClass) &&
     !isManagedService(record.service, loadBalancerClass)
   ) {
     updateRecord(facts, key, record, { ips: [], decided: undefined })

@@ -26,8 +26,8 @@ export function describeJoinBlocker({ config, facts, configuration, members }: J
   }
   if (configuration.snapshot === undefined) return "a valid configuration"
   if (speakerAddresses.length === 0) return "the addresses of the speaker Pods (the API server lists none)"
-  if (membership.heard === undefined) return "its own gossip thread to start"
-  const joined = new Set(membership.heard.map(({ address }) => address))
+  if (membership.received === undefined) return "its own gossip thread to start"
+  const joined = new Set(membership.received.map(({ address }) => address))
   const silent = speakerAddresses.filter((address) => !joined.has(address))
   if (silent.length === 0) return undefined
   const more = silent.length > maxNamed ? [`${silent.length - maxNamed} more`] : []

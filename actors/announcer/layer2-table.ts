@@ -55,17 +55,17 @@ export function recordOwnershipChange(
   { event }: Layer2Event,
   nowMs: number,
 ): void {
-  if (event.what !== "taken-over" && event.what !== "yielded") return
+  if (event.kind !== "taken-over" && event.kind !== "yielded") return
   const ip = parseIp(event.ip)
   if (ip === undefined) return
-  const [from, to] = event.what === "yielded" ? [taken, yielded] : [yielded, taken]
+  const [from, to] = event.kind === "yielded" ? [taken, yielded] : [yielded, taken]
   from.delete(ip)
   to.set(ip, nowMs)
 }
 
 /** Returns predicates for the addresses that this node has taken over or yielded. */
 export function findOwnershipChanges({ report, taken, yielded }: Layer2Publication, nowMs: number) {
-  const reported = new Set<string>(report?.wire?.yielded)
+  const reported = new Set<string>(report?.liveness?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
     isYielded: (ip: Ip): boolean => reported.has(ip) || isRecent(yielded.get(ip), nowMs),
@@ -74,7 +74,7 @@ export function findOwnershipChanges({ report, taken, yielded }: Layer2Publicati
 
 /** The inputs of a table entry, besides the previous entry. */
 export interface TableFacts {
-  readonly config: Pick<AnnouncerConfig, "wire">
+  readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly facts: Pick<AnnouncerFacts, "records" | "byAddress">
   /** Addresses that this node leads but yields, because the witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
@@ -100,26 +100,30 @@ export function buildTableEntry(
   const announced = outcomes.flatMap(({ announcement }) =>
     announcement?.layer2?.interfacesMissing === false ? [announcement.layer2] : [],
   )
-  const standing = outcomes.find((outcome) => outcome.standing !== undefined)?.standing
-  const ahead = standing?.ahead.length === 0 ? undefined : standing?.ahead
+  const failoverRank = outcomes.find((outcome) => outcome.failoverRank !== undefined)?.failoverRank
+  const ahead = failoverRank?.ahead.length === 0 ? undefined : failoverRank?.ahead
   if (announced.length > 0 && !yieldedToWitness.has(ip)) {
     return omitUndefined({
       role: "own",
       interfaces: unionOfInterfaces(announced),
       ahead,
-      aheadIfGossipIsLate: standing?.aheadIfGossipIsLate,
+      aheadWithStaleGossip: failoverRank?.aheadWithStaleGossip,
     })
   }
-  if (standing !== undefined && ahead !== undefined && (standing.isDistant !== true || taken.has(ip))) {
+  if (failoverRank !== undefined && ahead !== undefined && (failoverRank.isDistant !== true || taken.has(ip))) {
     return omitUndefined({
       role: "standby",
-      interfaces: standing.interfaces,
+      interfaces: failoverRank.interfaces,
       ahead,
-      interfacesOf: standing.interfacesOf,
+      interfacesOf: failoverRank.interfacesOf,
     })
   }
   // If no other node leads, or this one cannot serve any more, the thread stops answering at once.
-  if (before === undefined || (before.role === "standby" && !handingOver.has(ip)) || config.wire === undefined)
+  if (
+    before === undefined ||
+    (before.role === "standby" && !handingOver.has(ip)) ||
+    config.livenessConfig === undefined
+  )
     return undefined
   return outcomes.some(({ canHandOver }) => canHandOver)
     ? { role: "handing-over", interfaces: before.interfaces }
@@ -132,17 +136,17 @@ export function buildTableHeader(
   byName: KnownMembers["byName"],
   { snapshot }: ClusterView,
 ): Layer2Header {
-  const { nodeName: self, wire, gossip } = config
-  if (wire === undefined) return {}
-  if (gossip === undefined) return { wire: { self, liveness: false, conflictPolicy: "defend", members: [] } }
+  const { nodeName: self, livenessConfig, gossip } = config
+  if (livenessConfig === undefined) return {}
+  if (gossip === undefined) return { livenessConfig: { self, liveness: false, conflictPolicy: "defend", members: [] } }
   const covering = [...snapshot.pools.values()].flatMap(({ l2Advertisements }) =>
     l2Advertisements.filter(({ nodes }) => nodes.has(self)),
   )
   return {
-    wire: omitUndefined({
+    livenessConfig: omitUndefined({
       self,
       liveness: livenessOf(config, { byName }) === "on",
-      conflictPolicy: wire.conflictPolicy,
+      conflictPolicy: livenessConfig.conflictPolicy,
       members: [...byName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
       watchesNodesOn: covering.length > 0 ? unionOfInterfaces(covering) : undefined,
       gossip,
@@ -152,11 +156,11 @@ export function buildTableHeader(
 
 /** Returns the addresses that this node took over from failed nodes. */
 export const listTakenAddresses = ({ taken, report }: Layer2Publication): ReadonlySet<Ip> =>
-  new Set([...taken.keys(), ...(report?.wire?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
+  new Set([...taken.keys(), ...(report?.liveness?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 
 function toLivenessMember(member: Member): WireMember[] {
   const address = parseIp(member.address)
   if (address === undefined) return []
-  const { name, port, mark } = member
-  return [{ name, address, port, macs: mark?.macs ?? [], state: memberStateOf(member) }]
+  const { name, port, nodeMeta } = member
+  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: memberStateOf(member) }]
 }

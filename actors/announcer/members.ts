@@ -27,7 +27,7 @@ export interface Membership {
   /** The live speakers that elections count. */
   readonly speakers: ReadonlySet<string> | "unknown"
   /** The newest list from gossip, accepted or not. Undefined if gossip has not reported since it started. */
-  readonly heard?: readonly Member[]
+  readonly received?: readonly Member[]
   readonly settled: boolean
 }
 
@@ -50,18 +50,18 @@ export const restartMembership = ({ speakers }: Membership): Membership => ({ sp
  */
 export function receiveMembers(
   membership: Membership,
-  heard: readonly Member[],
+  received: readonly Member[],
   speakerAddresses: readonly string[] | undefined,
 ): Membership {
-  if (!membership.settled && !listsAllSpeakers(heard, membership.speakers, speakerAddresses))
-    return { ...membership, heard }
-  return acceptMembers({ ...membership, heard })
+  if (!membership.settled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
+    return { ...membership, received }
+  return acceptMembers({ ...membership, received })
 }
 
 /** Ends the start-up wait and uses the current member list. */
-export function acceptMembers({ speakers, heard }: Membership): Membership {
-  if (heard === undefined) return { speakers, settled: false }
-  return { speakers: alive(heard), heard, settled: true }
+export function acceptMembers({ speakers, received }: Membership): Membership {
+  if (received === undefined) return { speakers, settled: false }
+  return { speakers: alive(received), received, settled: true }
 }
 
 /** A suspect stays a candidate until it is declared dead, as in MetalLB: all speakers must agree on the candidates. */
@@ -70,13 +70,13 @@ const alive = (members: readonly Member[]): ReadonlySet<string> =>
 
 /** Returns true if gossip lists every expected speaker, alive or dead. */
 function listsAllSpeakers(
-  heard: readonly Member[],
+  received: readonly Member[],
   before: Membership["speakers"],
   speakerAddresses: readonly string[] | undefined,
 ): boolean {
   if (speakerAddresses === undefined) return false
-  const names = new Set(heard.map(({ name }) => name))
-  const addresses = new Set(heard.map(({ address }) => address))
+  const names = new Set(received.map(({ name }) => name))
+  const addresses = new Set(received.map(({ address }) => address))
   return (
     speakerAddresses.every((address) => addresses.has(address)) &&
     (before === "unknown" || [...before].every((name) => names.has(name)))
@@ -95,7 +95,7 @@ export function withContested(
   { event }: Layer2Event,
   nowMs: number,
 ): { readonly next: KnownMembers; readonly syncWith: string | undefined } {
-  if (event.what !== "contested") return { next: members, syncWith: undefined }
+  if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const compared = new Map([...members.compared].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
   // Many contested addresses cause one request.
@@ -111,8 +111,8 @@ export const memberStateOf = (member: Member | undefined): WireMember["state"] =
 export function downLinksIn({ byName }: KnownMembers): ReadonlyMap<string, DownLinks> | undefined {
   const found = new Map<string, DownLinks>()
   for (const [name, member] of byName)
-    if (member.mark?.downLinks !== undefined && memberStateOf(member) === "alive")
-      found.set(name, member.mark.downLinks)
+    if (member.nodeMeta?.downLinks !== undefined && memberStateOf(member) === "alive")
+      found.set(name, member.nodeMeta.downLinks)
   return found.size === 0 ? undefined : found
 }
 
@@ -121,14 +121,14 @@ export function downLinksIn({ byName }: KnownMembers): ReadonlyMap<string, DownL
  * keep answering after a take-over. Returns undefined if it is not configured.
  */
 export function livenessOf(
-  config: Pick<AnnouncerConfig, "wire" | "gossip">,
+  config: Pick<AnnouncerConfig, "livenessConfig" | "gossip">,
   { byName }: Pick<KnownMembers, "byName">,
 ): "on" | { readonly off: string } | undefined {
-  if (config.wire === undefined) return undefined
+  if (config.livenessConfig === undefined) return undefined
   if (config.gossip === undefined) return { off: "gossip is disabled" }
-  if (!config.wire.liveness) return { off: "disabled on this speaker" }
+  if (!config.livenessConfig.liveness) return { off: "disabled on this speaker" }
   if (byName.size === 0) return { off: "gossip is starting" }
-  const takesPart = ({ mark }: Member) => mark !== undefined && mark.deaf !== true
+  const takesPart = ({ nodeMeta }: Member) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
   const other = byName.values().find((member) => memberStateOf(member) === "alive" && !takesPart(member))
   return other === undefined ? "on" : { off: `${other.name} does not send heartbeats` }
 }
@@ -143,19 +143,19 @@ export function withMembership(
   nodes: ReadonlyMap<string, NodeFacts>,
   nodeName: string,
 ): KnownMembers {
-  const { heard, settled } = membership
+  const { received, settled } = membership
   const { byName, speakerAddresses } = members
-  if (heard === undefined || !settled) return { ...members, membership }
+  if (received === undefined || !settled) return { ...members, membership }
   const next = new Map<string, Member>()
-  const names = new Set(heard.map(({ name }) => name))
+  const names = new Set(received.map(({ name }) => name))
   for (const [name, member] of byName) {
     if (!names.has(name) && nodes.has(name)) next.set(name, { ...member, state: "dead" })
   }
-  for (const member of heard) {
-    const mark = mergeNodeMeta(member, byName.get(member.name)?.mark)
-    next.set(member.name, mark === undefined ? member : { ...member, mark })
+  for (const member of received) {
+    const nodeMeta = mergeNodeMeta(member, byName.get(member.name)?.nodeMeta)
+    next.set(member.name, nodeMeta === undefined ? member : { ...member, nodeMeta })
   }
-  const port = heard.find(({ name }) => name === nodeName)?.port
+  const port = received.find(({ name }) => name === nodeName)?.port
   for (const member of membersFromPods(nodes, speakerAddresses, port)) {
     if (!next.has(member.name)) next.set(member.name, member)
   }
@@ -182,9 +182,9 @@ function membersFromPods(
 
 /** Returns a member's metadata. A restarted or dead member keeps its previous subnets and claims. */
 function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta | undefined {
-  const { mark } = member
-  if (mark === undefined) return memberStateOf(member) === "alive" ? undefined : before
-  const subnets = mark.subnets ?? before?.subnets
-  const claims = mark.claims ?? before?.claims
-  return { ...mark, ...(subnets !== undefined && { subnets }), ...(claims !== undefined && { claims }) }
+  const { nodeMeta } = member
+  if (nodeMeta === undefined) return memberStateOf(member) === "alive" ? undefined : before
+  const subnets = nodeMeta.subnets ?? before?.subnets
+  const claims = nodeMeta.claims ?? before?.claims
+  return { ...nodeMeta, ...(subnets !== undefined && { subnets }), ...(claims !== undefined && { claims }) }
 }

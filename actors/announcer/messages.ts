@@ -21,7 +21,7 @@ import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.t
 export type AnnouncerCommand =
   | ApiMessage
   /** The API actor has stopped. Its successor sends all objects again. */
-  | { readonly kind: "api-gone" }
+  | { readonly kind: "api-exited" }
   | Members
   | Layer2Report
   | Layer2Event
@@ -41,7 +41,7 @@ export type AnnouncerCommand =
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: PeersStatus }
   /** Hands all addresses over before a shutdown. The BGP thread closes its sessions separately. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownPlan> }
-  | { readonly kind: "about-service"; readonly key: ServiceKey; readonly replyTo: ActorRef<ServiceDetails> }
+  | { readonly kind: "get-service-details"; readonly key: ServiceKey; readonly replyTo: ActorRef<ServiceDetails> }
   | {
       readonly kind: "status"
       readonly query?: StatusQuery
@@ -69,7 +69,7 @@ export interface SpeakerStatus extends PeersStatus {
   /** True after the initial list from the API server. */
   readonly synced: boolean
   /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
-  readonly fault?: IneligibleReason
+  readonly ineligibleReason?: IneligibleReason
   /** The last reported state of the connection to the API server. */
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
@@ -112,14 +112,14 @@ export interface LivenessStatus {
   readonly state: "on" | "off"
   /** The reason why fast fail-over is off. */
   readonly reason?: string
-  readonly wire?: LivenessReport
+  readonly report?: LivenessReport
 }
 
 interface ConfigurationStatus {
   readonly loaded: boolean
   /** True if the newest resources were rejected. */
   readonly stale: boolean
-  readonly faults: readonly string[]
+  readonly errors: readonly string[]
 }
 
 interface GossipStatus {
@@ -163,10 +163,10 @@ export interface SpeakerMetrics extends PeersStatus {
     readonly ip: string
   }[]
   /** The reason why this node may not announce. Absent if it is eligible. */
-  readonly fault?: IneligibleReason
-  /** Counts hand-overs that the new leader confirmed (`heard`), and those that timed out. */
-  readonly handOvers: { readonly heard: number; readonly unheard: number }
-  readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "wire">
+  readonly ineligibleReason?: IneligibleReason
+  /** Counts hand-overs that the new leader confirmed (`confirmed`), and those that timed out. */
+  readonly handOvers: { readonly confirmed: number; readonly timeout: number }
+  readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness">
   readonly policies?: PoliciesStatus
   readonly witness?: WitnessStatus
   /** The number of handled changes to Services, nodes and the configuration. */

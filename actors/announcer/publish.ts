@@ -82,7 +82,7 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
 }
 
 function sendTable(
-  { layer2, keeper }: AnnouncerConfig,
+  { layer2, stateHolder: keeper }: AnnouncerConfig,
   update: Layer2Table["update"] | undefined,
   context: Context<AnnouncerMessage>,
 ): void {
@@ -121,16 +121,16 @@ export const topics = ["table", "routes", "services"] as const
 export function resend(
   state: AnnouncerState,
   topic: string,
-  what: "fullUpdate" | "versionCheck",
+  operation: "fullUpdate" | "versionCheck",
   context: Context<AnnouncerMessage>,
 ): void {
   const { config, layer2, routes, services } = state
-  if (topic === "table") sendTable(config, layer2.table[what](), context)
+  if (topic === "table") sendTable(config, layer2.table[operation](), context)
   else if (topic === "routes") {
-    const update = routes[what]()
+    const update = routes[operation]()
     if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
   } else {
-    const update = services[what]()
+    const update = services[operation]()
     if (update !== undefined) context.send(config.reports, { kind: "services", update })
   }
 }
@@ -152,10 +152,10 @@ export function updateClaims(state: AnnouncerState, context: Context<AnnouncerMe
 /** Sends this node's metadata to gossip if it changed. */
 export function publishNodeMeta(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, members, layer2, sticky, drain } = state
-  const mark = buildOwnNodeMeta(sticky, config, members, layer2.report, drain.marked, state.view)
-  if (config.gossip === undefined || mark === undefined || isDeepStrictEqual(mark, sticky.mark)) return
-  state.sticky = { ...sticky, mark }
-  context.send(config.gossip, { kind: "mark", mark })
+  const nodeMeta = buildOwnNodeMeta(sticky, config, members, layer2.report, drain.isPublished, state.view)
+  if (config.gossip === undefined || nodeMeta === undefined || isDeepStrictEqual(nodeMeta, sticky.nodeMeta)) return
+  state.sticky = { ...sticky, nodeMeta }
+  context.send(config.gossip, { kind: "node-meta", nodeMeta })
 }
 
 /** Sends the announced addresses to the witness if they changed. */
@@ -188,14 +188,17 @@ export function publishNetworkState(state: AnnouncerState, context: Context<Anno
 export function publishDrain(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   flush(state, context)
   const { drain, facts, layer2 } = state
-  state.drain = { ...drain, waitingFor: undefined, marked: drain.drained, replyTo: undefined }
+  state.drain = { ...drain, waitingFor: undefined, isPublished: drain.drained, replyTo: undefined }
   if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdown(facts.records, layer2))
 }
 
 /** Subscribes to the reports and events of the layer 2 thread. */
-export function subscribeToLayer2({ layer2, wire }: AnnouncerConfig, context: Context<AnnouncerMessage>): void {
+export function subscribeToLayer2(
+  { layer2, livenessConfig }: AnnouncerConfig,
+  context: Context<AnnouncerMessage>,
+): void {
   context.send(layer2, { kind: "subscribe", subscriber: context.self })
-  if (wire !== undefined) context.send(layer2, { kind: "subscribe-events", to: context.self })
+  if (livenessConfig !== undefined) context.send(layer2, { kind: "subscribe-events", to: context.self })
 }
 
 /** Sends the full table to a layer 2 thread that has started. */
@@ -221,7 +224,7 @@ export function onThreadStarted(
     case "gossip":
       if (config.gossip === undefined) return
       state.members = { ...members, membership: restartMembership(members.membership), joined: undefined }
-      state.sticky = { ...state.sticky, mark: undefined }
+      state.sticky = { ...state.sticky, nodeMeta: undefined }
       context.send(config.gossip, subscribe)
       return
     case "layer2":

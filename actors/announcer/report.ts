@@ -26,7 +26,7 @@ export function* listReportedServices(
     const { layer2, bgp, pool = "" } = decided.announcement ?? {}
     const isBgpOnly = bgp !== undefined && decided.leader === undefined
     const counted = isBgpOnly
-      ? { ...bgp, aloneOn: (countNodes ??= createBgpNodeCounter(view))(service, endpoints.get(key), pool) }
+      ? { ...bgp, bgpOnlyNodeCount: (countNodes ??= createBgpNodeCounter(view))(service, endpoints.get(key), pool) }
       : bgp
     yield [key, omitUndefined<ReportedService>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
   }
@@ -42,9 +42,9 @@ export function collectNetworkState(
   const ineligibleReason = view && findIneligibleReason(view, view.nodeName)
   return {
     kind: "neighbours",
-    living: new Set([...byName.values()].flatMap(({ name, state }) => (state === "dead" ? [] : [name]))),
-    yielded: report?.wire?.yielded ?? [],
-    unheard: new Map(Object.entries(report?.wire?.unheard ?? {})),
+    liveMembers: new Set([...byName.values()].flatMap(({ name, state }) => (state === "dead" ? [] : [name]))),
+    yielded: report?.liveness?.yielded ?? [],
+    silentLeaders: new Map(Object.entries(report?.liveness?.silentLeaders ?? {})),
     counters: { requests: report?.requestsReceived ?? {}, replies: report?.responsesSent ?? {} },
     macs: report?.macs ?? [],
     conflicts: witness.report?.conflicts ?? [],

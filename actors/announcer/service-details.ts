@@ -6,7 +6,7 @@ import type { ServiceOutcome } from "./service.ts"
 
 /** This speaker's facts about one Service, for `troupe diagnose`. */
 export interface ServiceDetails {
-  readonly kind: "about-service"
+  readonly kind: "get-service-details"
   /** Absent if the Service does not exist or belongs to another load balancer. */
   readonly known?: ProbedService
   /** Gossip members by name. Empty if gossip is off or has not reported yet. */
@@ -31,7 +31,7 @@ export function collectServiceDetails(
 ): ServiceDetails {
   const { service, decided } = records.get(key) ?? {}
   const known = service && toProbedService(service, endpoints.get(key)?.endpoints ?? [], decided)
-  return omitUndefined({ kind: "about-service", known, members, nodes })
+  return omitUndefined({ kind: "get-service-details", known, members, nodes })
 }
 
 /** `decided` is absent until the first decision. */

@@ -41,7 +41,7 @@ export interface ServiceOutcome {
   /** Keeps its identity while it is unchanged. */
   readonly announcement: Announcement | undefined
   /** Undefined if this node is not a candidate, or fast fail-over is off. */
-  readonly standing: FailoverRank | undefined
+  readonly failoverRank: FailoverRank | undefined
   /** The node that answers ARP and NDP. */
   readonly leader: string | undefined
   /** Another node leads, and this node can keep answering until that node takes over. */
@@ -106,14 +106,14 @@ function outcomeOf(
   const considered = decision.kind === "considered" ? decision : undefined
   const { ips = [], layer2Ips = ips, layer2 } = considered ?? {}
   const advertisements =
-    view.standings === true && service
+    view.hasFailoverRanks === true && service
       ? findServicePool(ips, view.snapshot, service.labels)?.l2Advertisements
       : undefined
   return {
     ips,
     layer2Ips,
     announcement,
-    standing:
+    failoverRank:
       service &&
       considered &&
       advertisements &&

@@ -32,12 +32,12 @@ export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, quer
   return omitUndefined({
     node: config.nodeName,
     synced: facts.synced,
-    fault: ownIneligibleReason(state),
+    ineligibleReason: ownIneligibleReason(state),
     connection: facts.connection,
     configuration: {
       loaded: configuration.snapshot !== undefined,
       stale: configuration.stale,
-      faults: configuration.faults,
+      errors: configuration.errors,
     },
     gossip: gossipOf(state),
     missingToJoin: describeJoinBlocker(state),
@@ -91,16 +91,16 @@ const ownIneligibleReason = ({ view, config }: AnnouncerState): IneligibleReason
 function livenessStatus({ config, members, layer2 }: AnnouncerState): LivenessStatus | undefined {
   const liveness = livenessOf(config, members)
   if (liveness === undefined) return undefined
-  const wire = layer2.report?.wire
+  const livenessReport = layer2.report?.liveness
   return liveness === "on"
-    ? omitUndefined({ state: "on", wire })
-    : omitUndefined({ state: "off", reason: liveness.off, wire })
+    ? omitUndefined({ state: "on", report: livenessReport })
+    : omitUndefined({ state: "off", reason: liveness.off, report: livenessReport })
 }
 
 function policiesStatus({ view, sticky }: AnnouncerState): PoliciesStatus | undefined {
   const election = view?.election
   if (election === undefined) return undefined
-  const reason = election.kind === "off" ? election.why : undefined
+  const reason = election.kind === "off" ? election.reason : undefined
   return omitUndefined({ state: election.kind, reason, claims: sticky.claiming?.claims.length ?? 0 })
 }
 
@@ -111,10 +111,10 @@ function witnessStatus({ config, witness }: AnnouncerState): WitnessStatus | und
 }
 
 function gossipOf({ config, members }: AnnouncerState): SpeakerStatus["gossip"] {
-  const { heard, speakers, settled } = members.membership
+  const { received, speakers, settled } = members.membership
   if (config.gossip === undefined) return "off"
-  if (heard === undefined && speakers === "unknown") return "unknown"
-  const status = { members: heard ?? [], speakers: speakers === "unknown" ? [] : [...speakers].sort(), settled }
+  if (received === undefined && speakers === "unknown") return "unknown"
+  const status = { members: received ?? [], speakers: speakers === "unknown" ? [] : [...speakers].sort(), settled }
   if (status.members.length <= maxListedMembers) return status
   const urgency = ["dead", "suspect", "alive", "left"]
   const listed = status.members.toSorted((a, b) => urgency.indexOf(a.state) - urgency.indexOf(b.state))
@@ -171,13 +171,19 @@ export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): 
       for (const ip of announcedAddresses(announcement, protocol) ?? []) announced.push({ service, protocol, ip })
     }
   }
-  const { requestsReceived = {}, responsesSent = {}, gratuitousSent = {}, dropped, wire } = layer2.report ?? {}
+  const {
+    requestsReceived = {},
+    responsesSent = {},
+    gratuitousSent = {},
+    dropped,
+    liveness: livenessReport,
+  } = layer2.report ?? {}
   return omitUndefined({
     node: config.nodeName,
     announced,
-    fault: ownIneligibleReason(state),
+    ineligibleReason: ownIneligibleReason(state),
     handOvers: { ...drain.handOvers },
-    layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, wire }),
+    layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness: livenessReport }),
     policies: policiesStatus(state),
     witness: witnessStatus(state),
     ...bgp,

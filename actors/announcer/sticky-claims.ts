@@ -16,17 +16,17 @@ import type { AnnouncerConfig } from "./wiring.ts"
 export interface StickyClaims {
   /** Undefined before the first table is published. */
   readonly claiming: ClaimState | undefined
-  readonly mark: NodeMeta | undefined
+  readonly nodeMeta: NodeMeta | undefined
 }
 
-export const initialStickyClaims: StickyClaims = { claiming: undefined, mark: undefined }
+export const initialStickyClaims: StickyClaims = { claiming: undefined, nodeMeta: undefined }
 
 /** An address with the policy `sticky` that this node answers for. */
 export interface HeldAddress {
   /** True if this node would also lead without any claim, with all nodes alive. */
-  readonly usual: boolean
+  readonly isDefaultLeader: boolean
   /** True after a take-over from a failed leader. Such an address is claimed at once. */
-  readonly taken: boolean
+  readonly isTakenOver: boolean
 }
 
 export interface ClaimState {
@@ -57,9 +57,9 @@ export function nextClaims(
 ): ClaimState {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
-  const claims = new Map<number, { readonly epoch: number; readonly usual: boolean }>()
+  const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
   let dueMs = Number.POSITIVE_INFINITY
-  for (const [ip, { usual, taken }] of held) {
+  for (const [ip, { isDefaultLeader, isTakenOver: taken }] of held) {
     const since = before.sinceMs.get(ip) ?? nowMs
     sinceMs.set(ip, since)
     const address = addressTag(ip)
@@ -69,13 +69,17 @@ export function nextClaims(
       continue
     }
     const next = epoch ?? Math.min(maxEpoch, (othersEpoch(address) ?? 0) + 1)
-    claims.set(address, { epoch: next, usual: usual && (claims.get(address)?.usual ?? true) })
+    claims.set(address, {
+      epoch: next,
+      isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
+    })
   }
   // Existing claims keep their position. If one were dropped from the metadata, its address would move.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const placeOf = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
-    ([a, one], [b, other]) => Number(one.usual) - Number(other.usual) || placeOf(a) - placeOf(b) || a - b,
+    ([a, one], [b, other]) =>
+      Number(one.isDefaultLeader) - Number(other.isDefaultLeader) || placeOf(a) - placeOf(b) || a - b,
   )
   return { claims: inOrder.map(([address, { epoch }]) => ({ address, epoch })), sinceMs, dueMs }
 }
@@ -100,9 +104,10 @@ export interface ClaimFacts {
 export function computeClaims(before: ClaimState | undefined, facts: ClaimFacts, nowMs: number): ClaimState {
   const { nodeName, members } = facts
   const epochs = new Map<number, number>()
-  for (const { name, mark } of members.byName.values()) {
+  for (const { name, nodeMeta } of members.byName.values()) {
     if (name === nodeName) continue
-    for (const { address, epoch } of mark?.claims ?? []) epochs.set(address, Math.max(epoch, epochs.get(address) ?? 0))
+    for (const { address, epoch } of nodeMeta?.claims ?? [])
+      epochs.set(address, Math.max(epoch, epochs.get(address) ?? 0))
   }
   const claims = ownClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
@@ -116,8 +121,8 @@ const ownClaims = (
   { byName, membership }: ClaimFacts["members"],
 ): NodeMeta["claims"] =>
   claiming?.claims ??
-  byName.get(nodeName)?.mark?.claims ??
-  membership.heard?.find(({ name }) => name === nodeName)?.mark?.claims
+  byName.get(nodeName)?.nodeMeta?.claims ??
+  membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
 /** Returns the `sticky` addresses that this node answers for. A node without a link holds none. */
 function findHeldAddresses(
@@ -128,13 +133,13 @@ function findHeldAddresses(
   if (layer2.report?.macs?.length === 0) return held
   const { isJustTaken, isYielded } = findOwnershipChanges(layer2, nowMs)
   for (const { decided } of records.values()) {
-    const { standing, announcement } = decided ?? {}
-    const [ip] = standing?.ips ?? []
-    if (standing?.sticky === undefined || ip === undefined) continue
+    const { failoverRank, announcement } = decided ?? {}
+    const [ip] = failoverRank?.ips ?? []
+    if (failoverRank?.sticky === undefined || ip === undefined) continue
     // Only a new take-over renews the claim. Otherwise both sides of a partitioned segment would raise their epochs forever.
     const taken = isJustTaken(ip)
     const leads = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
-    if (taken || leads) held.set(ip, { usual: standing.sticky.usual, taken })
+    if (taken || leads) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver: taken })
   }
   return held
 }
@@ -142,15 +147,15 @@ function findHeldAddresses(
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildOwnNodeMeta(
   { claiming }: StickyClaims,
-  config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "wire">,
+  config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
   members: ClaimFacts["members"],
   report: Layer2Report | undefined,
   drained: boolean,
   view: ClusterView | undefined,
 ): NodeMeta | undefined {
-  if (config.gossip === undefined || config.wire === undefined || report?.macs === undefined) return undefined
+  if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
   // Wait for gossip, which has the claims of the previous announcer.
-  if (claiming === undefined && members.membership.heard === undefined) return undefined
+  if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: nodeMetaVersion,
     macs: report.macs,
@@ -158,6 +163,6 @@ export function buildOwnNodeMeta(
     downLinks: view && report.down && relevantDownLinks(report.down, view),
     claims: ownClaims(claiming, config.nodeName, members),
     drained: drained || undefined,
-    deaf: !config.wire.liveness || undefined,
+    isLivenessOff: !config.livenessConfig.liveness || undefined,
   })
 }

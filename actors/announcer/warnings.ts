@@ -31,9 +31,12 @@ export function findVerdictWarnings({ decision, reasons }: ServiceVerdict): read
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
       // A drain is intended, so it causes no warning. The withdrawal is logged anyway.
-    } else if (reason.rule === "node-fault" && !isTroupeOnlyReason(reason.fault)) {
-      const message = `speaker's node may not announce: ${describeIneligibleReason(reason.fault)}`
-      addWarning("warn", message, { event: "skipping should announce bgp", reason: metallbReasons[reason.fault] ?? "" })
+    } else if (reason.rule === "node-ineligible" && !isTroupeOnlyReason(reason.reason)) {
+      const message = `speaker's node may not announce: ${describeIneligibleReason(reason.reason)}`
+      addWarning("warn", message, {
+        event: "skipping should announce bgp",
+        reason: metallbReasons[reason.reason] ?? "",
+      })
     }
   }
   for (const reason of decision.layer2.reasons) {

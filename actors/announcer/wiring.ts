@@ -24,7 +24,7 @@ export interface AnnouncerConfig {
   /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** Keeps the accepted configuration and the layer 2 table across restarts of the announcer. */
-  readonly keeper: ActorRef<{ readonly kind: "accepted"; readonly snapshot: Snapshot } | Layer2Table>
+  readonly stateHolder: ActorRef<{ readonly kind: "accepted"; readonly snapshot: Snapshot } | Layer2Table>
   /** The BGP backend. Absent for native BGP. */
   readonly mode?: "frr" | "frr-k8s"
   readonly loadBalancerClass?: string
@@ -32,7 +32,7 @@ export interface AnnouncerConfig {
   /** Absent if no witness is configured. */
   readonly witness?: WitnessLink
   /** The settings of fast fail-over and conflict detection. Absent if both are off. */
-  readonly wire?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
+  readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
   /** How long elections wait for a complete member list after gossip starts. */
   readonly settleMs: number
 }

@@ -71,13 +71,13 @@ export function buildWitnessCommand(
 ): WitnessCommand | undefined {
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []
-  const yielded = new Set(report?.wire?.yielded)
+  const yielded = new Set(report?.liveness?.yielded)
   const answered = [...table.entries].flatMap(([ip, { role }]) => (role === "own" && !yielded.has(ip) ? [ip] : []))
   return {
     kind: "announced",
     macs,
     // A node without a usable interface announces nothing.
-    claim: macs.length === 0 ? [] : [...new Set([...answered, ...(report?.wire?.taken ?? [])])].sort(),
+    claim: macs.length === 0 ? [] : [...new Set([...answered, ...(report?.liveness?.taken ?? [])])].sort(),
     watch: [...witness.yielded],
   }
 }

@@ -27,7 +27,7 @@ export type BfdMessage =
   | { readonly kind: "links-changed" }
   | { readonly kind: "tick" }
   | { readonly kind: "publish" }
-  | { readonly kind: "subscriber-gone"; readonly subscriber: ActorRef<BfdReport> }
+  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BfdReport> }
 
 interface Entry {
   readonly ref: ActorRef<BfdSessionMessage>
@@ -40,7 +40,7 @@ interface Entry {
   readonly closing: boolean
   readonly report: BfdSessionReport
   /** Counters of this session's previous actors. */
-  readonly carried: BfdCounters
+  readonly previousCounters: BfdCounters
 }
 
 export interface BfdState {
@@ -118,7 +118,7 @@ export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
         return tick(state, context)
       case "publish":
         return publish(state, context)
-      case "subscriber-gone":
+      case "subscriber-exited":
         return { ...state, subscribers: state.subscribers.filter((one) => !sameRef(one, message.subscriber)) }
       default:
         return message satisfies never
@@ -196,7 +196,7 @@ function spawn(
     started: () => ({ kind: "session-started", key }),
   })
   const report = buildUnstartedReport(desired, context.environment.clock.wallMs(), "starting")
-  return { ref, desired, slot, discriminator, alive: false, closing: false, report, carried: zeroBfdCounters }
+  return { ref, desired, slot, discriminator, alive: false, closing: false, report, previousCounters: zeroBfdCounters }
 }
 
 function freeSlot(sessions: ReadonlyMap<string, Entry>): number | undefined {
@@ -262,7 +262,7 @@ function onExited(state: BfdState, key: string, exit: Exit, context: Self): BfdS
   const carried = was === "up" ? sumCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
   const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: error } } : omitUndefined({ lastDown })
   const report = { ...buildUnstartedReport(entry.desired, nowMs, error), ...down, counters: carried }
-  const sessions = new Map(state.sessions).set(key, { ...entry, alive: false, report, carried })
+  const sessions = new Map(state.sessions).set(key, { ...entry, alive: false, report, previousCounters: carried })
   return publishSoon({ ...state, sessions }, context)
 }
 
@@ -273,7 +273,7 @@ function onSessionReport(
 ): BfdState {
   const entry = state.sessions.get(notice.key)
   if (entry === undefined) return state
-  const { report, carried } = entry
+  const { report, previousCounters: carried } = entry
   const { lastDown = report.lastDown, ...rest } = notice.report
   const whole: BfdSessionReport = omitUndefined({ ...rest, lastDown, counters: sumCounters(carried, rest.counters) })
   const sessions = new Map(state.sessions).set(notice.key, { ...entry, report: whole })
@@ -294,7 +294,7 @@ function replyIfShutDown(state: BfdState, context: Self): BfdState {
 
 function subscribe(state: BfdState, subscriber: ActorRef<BfdReport>, context: Self): BfdState {
   const others = state.subscribers.filter((one) => !sameRef(one, subscriber))
-  context.watch(subscriber, () => ({ kind: "subscriber-gone", subscriber }))
+  context.watch(subscriber, () => ({ kind: "subscriber-exited", subscriber }))
   context.sendUrgent(subscriber, reportOf(state))
   return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
 }

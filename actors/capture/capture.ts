@@ -143,14 +143,14 @@ function startCapture(address: string, { gossip }: FramesConfig, { environment }
 /** Returns the interfaces whose subnet contains the address or, if there are none, all interfaces that are up. */
 function interfacesFor(address: string, interfaces: readonly NetworkInterface[]): readonly NetworkInterface[] {
   const ip = parseIp(address)
-  const able = interfaces.filter(
+  const eligible = interfaces.filter(
     ({ up, loopback, hasMaster, mac }) => up && !loopback && !hasMaster && mac.length === 6,
   )
-  const near = able.filter(({ addresses }) =>
+  const near = eligible.filter(({ addresses }) =>
     addresses.some((own) => {
       const local = parseIp(own.address)
       return ip !== undefined && local !== undefined && prefixContains(prefixAround(local, own.prefixLength), ip)
     }),
   )
-  return (near.length > 0 ? near : able).slice(0, maxInterfaces)
+  return (near.length > 0 ? near : eligible).slice(0, maxInterfaces)
 }

@@ -62,7 +62,7 @@ interface DeadNodesState {
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly renewed: boolean }>
   /** When a speaker last reported a recovery. A partition may have healed then, so older probe results are discarded. */
-  answeredAgainMs: number
+  lastRecoveryMs: number
   /** By suspected node, the time and result of this controller's last probe. */
   readonly probes: Map<string, { readonly atMs: number; readonly answers: NodeEvidence["answersController"] }>
   connectedSinceMs: number | undefined
@@ -106,7 +106,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
       fenced: new Set(),
       leases: new Map(),
       probes: new Map(),
-      answeredAgainMs: Number.NEGATIVE_INFINITY,
+      lastRecoveryMs: Number.NEGATIVE_INFINITY,
       connectedSinceMs: undefined,
       deaths: 0,
       returns: 0,
@@ -183,7 +183,7 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNod
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)
     }
     const wasSilent = [...(before?.report.silentForMs.keys() ?? [])]
-    if (wasSilent.some((node) => !report.silentForMs.has(node))) state.answeredAgainMs = nowMs
+    if (wasSilent.some((node) => !report.silentForMs.has(node))) state.lastRecoveryMs = nowMs
     const atMs = state.listed ? nowMs : Number.NEGATIVE_INFINITY
     state.reports.set(report.nodeName, { report, atMs, late })
   }
@@ -235,9 +235,9 @@ function logSuspicion(
 }
 
 /** Returns the result of this controller's probe, or undefined if there is no recent one. */
-function recentProbeResult({ probes, answeredAgainMs }: DeadNodesState, node: string, nowMs: number) {
+function recentProbeResult({ probes, lastRecoveryMs }: DeadNodesState, node: string, nowMs: number) {
   const known = probes.get(node)
-  return known && known.atMs >= Math.max(answeredAgainMs, nowMs - probeEveryMs) ? known.answers : undefined
+  return known && known.atMs >= Math.max(lastRecoveryMs, nowMs - probeEveryMs) ? known.answers : undefined
 }
 
 function startProbe(state: DeadNodesState, node: string, context: Context<Message>): void {

@@ -20,7 +20,7 @@ export interface FrrActorConfig {
 
 type Message =
   | BgpCommand
-  | { readonly kind: "seen"; readonly seen: FrrStatus }
+  | { readonly kind: "status"; readonly status: FrrStatus }
   | { readonly kind: "report-due" }
   | { readonly kind: "routers-left" }
 
@@ -35,7 +35,7 @@ interface FrrState {
   /** The configuration last sent to FRR, including routers that are being removed. */
   readonly lastSent: FrrConfiguration
   readonly leftOut: ReadonlyMap<string, string>
-  readonly seen: FrrStatus
+  readonly status: FrrStatus
   readonly known: FrrSessionHistories
   readonly subscriber: ActorRef<BgpReport> | undefined
   readonly reported: BgpReport | undefined
@@ -56,7 +56,7 @@ const emptyStatus: FrrStatus = { sessions: new Map(), announced: new Set() }
 export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
   kind: "frr",
   start({ host }, context) {
-    const following = host.follow((seen) => context.send(context.self, { kind: "seen", seen }))
+    const following = host.follow((status) => context.send(context.self, { kind: "status", status }))
     return {
       host,
       stop: () => following.stop(),
@@ -65,7 +65,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       configured: false,
       lastSent: emptyConfiguration,
       leftOut: new Map(),
-      seen: emptyStatus,
+      status: emptyStatus,
       known: new Map(),
       subscriber: undefined,
       reported: undefined,
@@ -80,8 +80,8 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
         const peers = message.kind === "peers" ? message.peers : state.table.apply(message, context)
         return state.ended || peers === undefined ? state : setPeers(state, peers, context)
       }
-      case "seen":
-        return updateSessions({ ...state, seen: message.seen }, context)
+      case "status":
+        return updateSessions({ ...state, status: message.status }, context)
       case "paths":
         // FRR runs BFD itself.
         return state
@@ -116,8 +116,8 @@ function setPeers(state: FrrState, peers: readonly DesiredPeer[], context: Conte
 }
 
 function updateSessions(state: FrrState, context: Context<Message>): FrrState {
-  const { peers = [], seen, leftOut, known: before } = state
-  const known = updateSessionHistories(before, peers, seen, leftOut, context.environment.clock.wallMs())
+  const { peers = [], status, leftOut, known: before } = state
+  const known = updateSessionHistories(before, peers, status, leftOut, context.environment.clock.wallMs())
   for (const { name, session } of peers) {
     const [was, is] = [before.get(name)?.state, known.get(name)?.state]
     const fields = { peer: session.address, localASN: session.myASN, peerASN: session.peerASN }
@@ -139,12 +139,12 @@ function reportSoon(state: FrrState, context: Context<Message>): FrrState {
 }
 
 function publish(state: FrrState, context: Context<Message>): FrrState {
-  const { subscriber, peers = [], known, seen, reported } = state
+  const { subscriber, peers = [], known, status, reported } = state
   if (subscriber === undefined) return state
   const report: BgpReport = {
     kind: "bgp-report",
-    sessions: buildFrrSessionReports(peers, known, seen),
-    ...(seen.problem !== undefined && { problem: withoutPasswords(seen.problem, peers) }),
+    sessions: buildFrrSessionReports(peers, known, status),
+    ...(status.problem !== undefined && { problem: withoutPasswords(status.problem, peers) }),
   }
   if (isDeepStrictEqual(report, reported)) return state
   context.send(subscriber, report)
@@ -158,10 +158,10 @@ function withoutPasswords(text: string, peers: readonly DesiredPeer[]): string {
 }
 
 /** Builds the routes report. A prefix that FRR announces counts as sent while the session is established. */
-function routesOf({ peers = [], known, seen }: FrrState, name: string): RoutesReport {
+function routesOf({ peers = [], known, status }: FrrState, name: string): RoutesReport {
   const peer = peers.find((one) => one.name === name)
   const up = known.get(name)?.state === "established"
-  const sent = peer === undefined || !up ? [] : filterAnnouncedRoutes(peer, seen)
+  const sent = peer === undefined || !up ? [] : filterAnnouncedRoutes(peer, status)
   return {
     kind: "routes-report",
     nextHops: {},

@@ -19,13 +19,13 @@ export type FrrSessionHistories = ReadonlyMap<string, FrrSessionHistory>
 export function updateSessionHistories(
   before: FrrSessionHistories,
   peers: readonly DesiredPeer[],
-  seen: FrrStatus,
+  status: FrrStatus,
   leftOut: ReadonlyMap<string, string>,
   nowMs: number,
 ): FrrSessionHistories {
   return new Map(
     peers.map((peer): [string, FrrSessionHistory] => {
-      const { state = "idle", lastError }: Partial<FrrSession> = sessionOf(peer, seen) ?? {}
+      const { state = "idle", lastError }: Partial<FrrSession> = sessionOf(peer, status) ?? {}
       const known = before.get(peer.name) ?? { state: "idle", sinceMs: nowMs, ups: 0, downs: 0 }
       const reason = leftOut.get(peer.name) ?? lastError
       const changed = known.state !== state
@@ -49,7 +49,7 @@ const sessionOf = ({ session: { address, vrf } }: DesiredPeer, { sessions }: Frr
 export function buildFrrSessionReports(
   peers: readonly DesiredPeer[],
   known: FrrSessionHistories,
-  seen: FrrStatus,
+  status: FrrStatus,
 ): readonly SessionReport[] {
   return peers.map((peer) => {
     const { name, session } = peer
@@ -59,8 +59,8 @@ export function buildFrrSessionReports(
     const {
       bfd,
       messages,
-      prefixesSent = wanted.filter((one) => seen.announced.has(one)).length,
-    } = sessionOf(peer, seen) ?? {}
+      prefixesSent = wanted.filter((one) => status.announced.has(one)).length,
+    } = sessionOf(peer, status) ?? {}
     return omitUndefined({
       name,
       address,
@@ -70,7 +70,7 @@ export function buildFrrSessionReports(
       state,
       sinceMs,
       lastError,
-      prefixesWanted: wanted.length,
+      prefixesDesired: wanted.length,
       prefixesSent: state === "established" ? prefixesSent : 0,
       updatesSent: messages?.sent.updates ?? 0,
       messages,

@@ -10,29 +10,29 @@ export function addressEntry({
   decision,
   reasons,
   overwrittenBy,
-}: Omit<AddressesDecided, "kind" | "on">): HistoryEntry | undefined {
+}: Omit<AddressesDecided, "kind" | "inputs">): HistoryEntry | undefined {
   const { state, ingress, condition } = decision
-  const about = {
+  const common = {
     atMs,
     service,
     ...(condition !== undefined && { reasons: [condition.message, ...describeReservations(reasons)].join("; ") }),
     ...(overwrittenBy !== undefined && { overwrittenBy }),
   }
   if (ingress.length > 0) {
-    const what = ingress.join() === before.join() ? "address-kept" : "address-given"
-    return { ...about, what, ips: ingress }
+    const type = ingress.join() === before.join() ? "address-kept" : "address-assigned"
+    return { ...common, type, ips: ingress }
   }
-  if (before.length > 0) return { ...about, what: "address-freed", ips: before }
-  return state === "waiting" ? { ...about, what: "address-refused" } : undefined
+  if (before.length > 0) return { ...common, type: "address-released", ips: before }
+  return state === "waiting" ? { ...common, type: "address-refused" } : undefined
 }
 
-export const serviceGoneEntry = ({
+export const buildServiceDeletedEntry = ({
   atMs,
   service,
   ips,
-}: Extract<HistoryCommand, { readonly kind: "service-gone" }>): HistoryEntry => ({
+}: Extract<HistoryCommand, { readonly kind: "service-deleted" }>): HistoryEntry => ({
   atMs,
-  what: "address-freed",
+  type: "address-released",
   service,
   ips,
   reasons: "the Service was deleted or changed its load-balancer class",

@@ -33,13 +33,13 @@ interface Change {
 /** Returns the entry for a change, or undefined if the addresses are the same. */
 export function announcementEntry(
   { protocol, before, after }: Change,
-  { atMs, service, verdict, on }: Pick<AnnouncementChanged, "atMs" | "service" | "verdict" | "on">,
+  { atMs, service, verdict, inputs }: Pick<AnnouncementChanged, "atMs" | "service" | "verdict" | "inputs">,
 ): HistoryEntry | undefined {
   if (before?.join() === after?.join()) return undefined
-  const about = { atMs, service, protocol, reasons: describeAnnouncementReasons(verdict, protocol) }
-  if (after !== undefined) return { ...about, what: "announcement-begun", ips: after }
-  const to = protocol === "layer2" ? leaderIn(verdict.decision, on.view.nodeName) : undefined
-  return { ...about, what: "announcement-ended", ips: before ?? [], ...(to !== undefined && { to }) }
+  const common = { atMs, service, protocol, reasons: describeAnnouncementReasons(verdict, protocol) }
+  if (after !== undefined) return { ...common, type: "announcement-started", ips: after }
+  const to = protocol === "layer2" ? leaderIn(verdict.decision, inputs.view.nodeName) : undefined
+  return { ...common, type: "announcement-ended", ips: before ?? [], ...(to !== undefined && { to }) }
 }
 
 const leaderIn = (decision: ServiceDecision, nodeName: string): string | undefined =>
@@ -47,10 +47,10 @@ const leaderIn = (decision: ServiceDecision, nodeName: string): string | undefin
 
 /** Describes a verdict's reasons for one protocol in one line. */
 export function describeAnnouncementReasons(
-  { decision, reasons: because }: ServiceVerdict,
+  { decision, reasons: serviceReasons }: ServiceVerdict,
   protocol: AnnouncementProtocol,
 ): string {
-  if (decision.kind !== "considered") return because.map(describeServiceReason).join("; ")
+  if (decision.kind !== "considered") return serviceReasons.map(describeServiceReason).join("; ")
   if (protocol === "bgp") return decision.bgp.reasons.map(describeBgpReason).join("; ")
   const reasons = decision.layer2.reasons.filter(({ rule }) => rule !== "interfaces")
   return reasons.map(summarizeLayer2).join("; ")

@@ -15,20 +15,20 @@ export function describeEntry(entry: HistoryEntry): string {
 }
 
 function describeAction(entry: HistoryEntry): string {
-  switch (entry.what) {
+  switch (entry.type) {
     case "started":
       return `starts version ${entry.version}`
     case "stopped":
       return "shuts down"
-    case "address-given":
+    case "address-assigned":
       return `assigns ${entry.ips.join(", ")} to ${entry.service}`
     case "address-kept":
       return `keeps ${entry.ips.join(", ")} for ${entry.service}`
-    case "address-freed":
+    case "address-released":
       return `releases ${entry.ips.join(", ")} from ${entry.service}`
     case "address-refused":
       return `cannot assign an address to ${entry.service}`
-    case "announcement-begun": {
+    case "announcement-started": {
       const subject = `${entry.ips.join(", ")} for ${entry.service}`
       return entry.protocol === "layer2" ? `announces ${subject}` : `advertises ${subject} over BGP`
     }
@@ -40,7 +40,7 @@ function describeAction(entry: HistoryEntry): string {
     }
     case "taken-over":
       return `takes over ${entry.ips.join(", ")} from ${entry.from}`
-    case "given-back":
+    case "handed-back":
       return `yields ${entry.ips.join(", ")} to ${entry.to}`
     case "handed-over":
       return `stops answering for ${entry.ips.join(", ")}${entry.to === undefined ? "" : ` after ${entry.to} took over`}`

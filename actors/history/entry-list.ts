@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { type HistoryEntry, parseHistoryEntry, isAbout } from "./entry.ts"
+import { type HistoryEntry, parseHistoryEntry, mentionsAny } from "./entry.ts"
 import { completenessMarker, type RecordedFact, isFact, isFactLine } from "./facts.ts"
 import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
@@ -41,8 +41,8 @@ export class EntryList {
     const position = this.#dropped + this.#lines.length
     const subject = subjectOf(entry)
     // A Service keeps its address when the controller restarts. An announcement ends with the speaker's process.
-    if (entry.what === "started") this.#deactivate(/^(?!address |fact )/)
-    if (entry.what === "fact" && entry.about === "everything" && entry.is === undefined) this.#deactivate(/^fact /)
+    if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
+    if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
       const known = this.#active.get(subject)
       if (isActive(entry)) {
@@ -54,14 +54,14 @@ export class EntryList {
     this.#lines.push(line)
     this.#atMs.push(entry.atMs)
     this.#characters += line.length
-    if (entry.what === "fact") this.#facts++
+    if (entry.type === "fact") this.#facts++
     else this.#written++
     while (this.counts.entries > this.#maxEntries || this.#characters > this.#maxEntries * charactersPerEntry)
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
   }
 
-  read({ about, facts = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
+  read({ subjects: subject, facts = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
     // Positions restart with the process. A cursor from before a restart is applied by its timestamp.
@@ -69,7 +69,7 @@ export class EntryList {
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const wanted = (line: string, at: number): boolean =>
-      at > laterThanMs && (isFactLine(line) ? facts : about.length === 0 || isLineAbout(line, about))
+      at > laterThanMs && (isFactLine(line) ? facts : subject.length === 0 || lineMentionsAny(line, subject))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -138,23 +138,23 @@ function parseLine(line: string): HistoryEntry | RecordedFact | undefined {
 }
 
 /** The substring test avoids parsing most lines. */
-const isLineAbout = (line: string, about: readonly string[]): boolean =>
-  about.some((name) => line.includes(name)) && isAbout(JSON.parse(line) as HistoryEntry, about)
+const lineMentionsAny = (line: string, subject: readonly string[]): boolean =>
+  subject.some((name) => line.includes(name)) && mentionsAny(JSON.parse(line) as HistoryEntry, subject)
 
 /**
  * Returns the key of the state that an entry describes. A later entry with the same key replaces it. Undefined for
  * one-off events.
  */
 function subjectOf(entry: HistoryEntry | RecordedFact): string | undefined {
-  switch (entry.what) {
+  switch (entry.type) {
     case "fact":
-      return entry.about === "everything" ? undefined : `fact ${entry.about}`
-    case "address-given":
+      return entry.subject === "everything" ? undefined : `fact ${entry.subject}`
+    case "address-assigned":
     case "address-kept":
-    case "address-freed":
+    case "address-released":
     case "address-refused":
       return `address ${entry.service}`
-    case "announcement-begun":
+    case "announcement-started":
     case "announcement-ended":
       return `${entry.protocol} ${entry.service}`
     case "session-up":
@@ -169,7 +169,7 @@ function subjectOf(entry: HistoryEntry | RecordedFact): string | undefined {
     case "started":
     case "stopped":
     case "taken-over":
-    case "given-back":
+    case "handed-back":
     case "handed-over":
     case "conflict":
     case "split-brain":
@@ -179,8 +179,8 @@ function subjectOf(entry: HistoryEntry | RecordedFact): string | undefined {
   }
 }
 
-const endings: ReadonlySet<string> = new Set<HistoryEntry["what"]>([
-  "address-freed",
+const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
+  "address-released",
   "address-refused",
   "announcement-ended",
   "session-down",
@@ -188,7 +188,7 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["what"]>([
   "configuration-adopted",
 ])
 const isActive = (entry: HistoryEntry | RecordedFact): boolean =>
-  entry.what === "fact" ? entry.is !== undefined : !endings.has(entry.what)
+  entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
 /** Compares entries without their times. A restarted actor sends its state again. Each overwritten status is a new event. */
 const isDuplicate = (a: HistoryEntry | RecordedFact, b: HistoryEntry | RecordedFact): boolean =>

@@ -14,34 +14,34 @@ export type HistoryEntry = {
   | SessionEntry
   | ConfigurationEntry
   /** An actor crashed and will be restarted. */
-  | { readonly what: "actor-crashed"; readonly actor: string }
+  | { readonly type: "actor-crashed"; readonly actor: string }
   /** The process started. This ends all announcements of the previous process. */
-  | { readonly what: "started"; readonly version: string }
+  | { readonly type: "started"; readonly version: string }
   /** The process shut down gracefully. */
-  | { readonly what: "stopped" }
+  | { readonly type: "stopped" }
 )
 
 /** A controller's allocation decision. */
 type AddressEntry =
   | {
-      readonly what: "address-given" | "address-kept" | "address-freed"
+      readonly type: "address-assigned" | "address-kept" | "address-released"
       readonly service: ServiceKey
       /** Set if another program had overwritten the status: its field manager, or empty if that is not known. */
       readonly overwrittenBy?: string
       readonly ips: readonly string[]
     }
-  | { readonly what: "address-refused"; readonly service: ServiceKey }
+  | { readonly type: "address-refused"; readonly service: ServiceKey }
 
 /** A speaker started or stopped announcing a Service. */
 type AnnouncementEntry =
   | {
-      readonly what: "announcement-begun"
+      readonly type: "announcement-started"
       readonly service: ServiceKey
       readonly ips: readonly string[]
       readonly protocol: AnnouncementProtocol
     }
   | {
-      readonly what: "announcement-ended"
+      readonly type: "announcement-ended"
       readonly service: ServiceKey
       readonly ips: readonly string[]
       readonly protocol: AnnouncementProtocol
@@ -52,45 +52,45 @@ type AnnouncementEntry =
 /** A layer 2 fail-over or conflict that a speaker observed. */
 type Layer2HistoryEntry =
   /** This node took over from the unresponsive leader `from`. */
-  | { readonly what: "taken-over"; readonly ips: readonly string[]; readonly from: string }
+  | { readonly type: "taken-over"; readonly ips: readonly string[]; readonly from: string }
   /** This node yielded to the higher-ranked node `to`. */
-  | { readonly what: "given-back"; readonly ips: readonly string[]; readonly to: string }
+  | { readonly type: "handed-back"; readonly ips: readonly string[]; readonly to: string }
   /** This node stopped answering after a change of leader. `to` is absent if no takeover was observed. */
-  | { readonly what: "handed-over"; readonly ips: readonly string[]; readonly to?: string }
+  | { readonly type: "handed-over"; readonly ips: readonly string[]; readonly to?: string }
   /** A host that is not a speaker claims an address that this node announces. */
-  | { readonly what: "conflict"; readonly ips: readonly string[]; readonly mac: string }
+  | { readonly type: "conflict"; readonly ips: readonly string[]; readonly mac: string }
   /** `node` also answers for the address, although gossip reports it dead. */
-  | { readonly what: "split-brain"; readonly ips: readonly string[]; readonly node: string }
+  | { readonly type: "split-brain"; readonly ips: readonly string[]; readonly node: string }
 
 /** A change in a speaker's BGP or BFD sessions. */
 type SessionEntry =
   | {
-      readonly what: "session-up" | "session-down"
+      readonly type: "session-up" | "session-down"
       /** Name of the BGPPeer. */
       readonly peer: string
       readonly address: string
     }
   /** `routes` is the number of prefixes now advertised to the peer. */
-  | { readonly what: "routes-sent"; readonly peer: string; readonly address: string; readonly routes: number }
-  | { readonly what: "path-up" | "path-down"; readonly address: string }
+  | { readonly type: "routes-sent"; readonly peer: string; readonly address: string; readonly routes: number }
+  | { readonly type: "path-up" | "path-down"; readonly address: string }
 
 /** A configuration was activated or rejected. */
 interface ConfigurationEntry {
-  readonly what: "configuration-adopted" | "configuration-refused"
+  readonly type: "configuration-adopted" | "configuration-refused"
 }
 
 /** The required fields of each kind of entry. */
-const fields: Readonly<Record<HistoryEntry["what"], readonly string[]>> = {
+const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
   started: ["version"],
   stopped: [],
-  "address-given": ["service", "ips"],
+  "address-assigned": ["service", "ips"],
   "address-kept": ["service", "ips"],
-  "address-freed": ["service", "ips"],
+  "address-released": ["service", "ips"],
   "address-refused": ["service"],
-  "announcement-begun": ["service", "ips", "protocol"],
+  "announcement-started": ["service", "ips", "protocol"],
   "announcement-ended": ["service", "ips", "protocol"],
   "taken-over": ["ips", "from"],
-  "given-back": ["ips", "to"],
+  "handed-back": ["ips", "to"],
   "handed-over": ["ips"],
   conflict: ["ips", "mac"],
   "split-brain": ["ips", "node"],
@@ -107,10 +107,10 @@ const fields: Readonly<Record<HistoryEntry["what"], readonly string[]>> = {
 /** Validates parsed JSON from a file or another daemon. Returns undefined if it is not a known kind of entry. */
 export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
   if (typeof value !== "object" || value === null) return undefined
-  const { atMs, what, ips, ...others } = value as Readonly<Record<string, unknown>>
-  if (typeof what !== "string" || !Object.hasOwn(fields, what) || !Number.isFinite(atMs)) return undefined
+  const { atMs, type, ips, ...others } = value as Readonly<Record<string, unknown>>
+  if (typeof type !== "string" || !Object.hasOwn(fields, type) || !Number.isFinite(atMs)) return undefined
   const isValid =
-    fields[what as HistoryEntry["what"]].every((field) => Object.hasOwn(value, field)) &&
+    fields[type as HistoryEntry["type"]].every((field) => Object.hasOwn(value, field)) &&
     Object.values(others).every((one) => typeof one === "string" || typeof one === "number") &&
     (ips === undefined || (Array.isArray(ips) && ips.every((ip) => typeof ip === "string")))
   return isValid ? (value as HistoryEntry) : undefined
@@ -125,6 +125,6 @@ export const namesIn = (entry: HistoryEntry): readonly string[] => [
 ]
 
 /** Returns true if the entry mentions one of these names. A Service also matches without its namespace. */
-export const isAbout = (entry: HistoryEntry, about: readonly string[]): boolean =>
-  namesIn(entry).some((name) => about.includes(name)) ||
-  ("service" in entry && about.includes(entry.service.slice(entry.service.indexOf("/") + 1)))
+export const mentionsAny = (entry: HistoryEntry, subjects: readonly string[]): boolean =>
+  namesIn(entry).some((name) => subjects.includes(name)) ||
+  ("service" in entry && subjects.includes(entry.service.slice(entry.service.indexOf("/") + 1)))

@@ -20,11 +20,11 @@ import type { AllocationHints } from "../../decisions/allocation/reservations.ts
  */
 export interface RecordedFact {
   readonly atMs: number
-  readonly what: "fact"
+  readonly type: "fact"
   /** `speaker`, `node alpha`, `pool default`, `service default/web`, or `everything`. */
-  readonly about: string
+  readonly subject: string
   /** Absent if the subject was deleted. */
-  readonly is?: unknown
+  readonly value?: unknown
 }
 
 /** Invalidates all earlier facts. Written when the history actor starts or rotates its file. */
@@ -36,27 +36,27 @@ const resetMarker = (atMs: number): RecordedFact => deletionFact(atMs, "everythi
  */
 export const completenessMarker = (atMs: number): RecordedFact => ({
   atMs,
-  what: "fact",
-  about: "everything",
-  is: "above",
+  type: "fact",
+  subject: "everything",
+  value: "above",
 })
 
 /** Returns true if a JSON line is a fact. A string value cannot match, because its quotes would be escaped. */
-export const isFactLine = (line: string): boolean => line.includes('"what":"fact"')
+export const isFactLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Validates parsed JSON from a file or another daemon. */
 export const isFact = (value: unknown): value is RecordedFact =>
   typeof value === "object" &&
   value !== null &&
-  "what" in value &&
-  value.what === "fact" &&
-  "about" in value &&
-  typeof value.about === "string" &&
+  "type" in value &&
+  value.type === "fact" &&
+  "subject" in value &&
+  typeof value.subject === "string" &&
   "atMs" in value &&
   Number.isFinite(value.atMs)
 
 /** The facts of a speaker that belong to no node, pool or Service. */
-export type SpeakerFact = Omit<ClusterView, "nodes" | "snapshot" | "standings">
+export type SpeakerFact = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The facts about one Service that a decision reads. */
 export interface ServiceFact {
@@ -83,7 +83,7 @@ export function* announcementFacts(
 ): Iterable<RecordedFact> {
   if (before === undefined) yield resetMarker(atMs)
   if (view !== before) {
-    const { nodes, snapshot, standings: _, election, ...others } = view
+    const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
     const speaker = omitUndefined<SpeakerFact>({ ...others, election: election && withoutAddresses(election) })
     yield fact(atMs, "speaker", speaker)
     yield* changes(atMs, "node", nodes, before?.nodes, nodeFact)
@@ -119,8 +119,13 @@ export function* allocationFacts(
   )
 }
 
-export const deletionFact = (atMs: number, about: string): RecordedFact => ({ atMs, what: "fact", about })
-const fact = (atMs: number, about: string, is: unknown): RecordedFact => ({ atMs, what: "fact", about, is: toJson(is) })
+export const deletionFact = (atMs: number, subject: string): RecordedFact => ({ atMs, type: "fact", subject })
+const fact = (atMs: number, subject: string, value: unknown): RecordedFact => ({
+  atMs,
+  type: "fact",
+  subject,
+  value: toJson(value),
+})
 
 function* changes<T>(
   atMs: number,

@@ -20,21 +20,21 @@ export interface AnnouncedAddress {
 export function reconstructState(entries: readonly SourcedEntry[], atMs: number): HistoricalState {
   const addresses = new Map<string, AnnouncedAddress>()
   const sessions = new Map<string, HistoricalState["sessions"][number]>()
-  const change = (ips: readonly string[], how: (one: AnnouncedAddress) => AnnouncedAddress) => {
-    for (const ip of ips) addresses.set(ip, how(addresses.get(ip) ?? { services: [], bgp: [] }))
+  const change = (ips: readonly string[], update: (one: AnnouncedAddress) => AnnouncedAddress) => {
+    for (const ip of ips) addresses.set(ip, update(addresses.get(ip) ?? { services: [], bgp: [] }))
   }
   for (const entry of entries) {
     if (entry.atMs > atMs) break
     const { by } = entry
-    switch (entry.what) {
-      case "address-given":
+    switch (entry.type) {
+      case "address-assigned":
       case "address-kept":
         change(entry.ips, (one) => ({ ...one, services: withOne(one.services, entry.service) }))
         break
-      case "address-freed":
+      case "address-released":
         change(entry.ips, (one) => ({ ...one, services: without(one.services, entry.service) }))
         break
-      case "announcement-begun":
+      case "announcement-started":
         change(entry.ips, (one) => {
           const known = { ...one, services: withOne(one.services, entry.service) }
           return entry.protocol === "bgp" ? { ...known, bgp: withOne(one.bgp, by) } : { ...known, layer2: by }
@@ -48,14 +48,14 @@ export function reconstructState(entries: readonly SourcedEntry[], atMs: number)
       case "taken-over":
         change(entry.ips, (one) => ({ ...one, layer2: by }))
         break
-      case "given-back":
+      case "handed-back":
       case "handed-over":
         change(entry.ips, (one) => replaceAnnouncer(one, by, entry.to))
         break
       case "session-up":
       case "session-down": {
         const { peer } = entry
-        sessions.set(`${by} ${peer}`, { node: by, peer, isUp: entry.what === "session-up" })
+        sessions.set(`${by} ${peer}`, { node: by, peer, isUp: entry.type === "session-up" })
         break
       }
       case "started":

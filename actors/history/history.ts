@@ -6,7 +6,7 @@ import { refTo } from "../../supervision/system.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { SessionReport } from "../session/messages.ts"
-import { addressEntry, serviceGoneEntry } from "./addresses.ts"
+import { addressEntry, buildServiceDeletedEntry } from "./addresses.ts"
 import { announcementEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
 import { EntryList, charactersPerEntry } from "./entry-list.ts"
@@ -103,22 +103,22 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
       case "entry":
         return write(state, [message.entry], context)
       case "addresses-decided": {
-        const { atMs, service, on } = message
-        const facts = allocationFacts(atMs, service, on, state.pools)
-        return write({ ...state, pools: on.pools }, [...facts, addressEntry(message)], context)
+        const { atMs, service, inputs } = message
+        const facts = allocationFacts(atMs, service, inputs, state.pools)
+        return write({ ...state, pools: inputs.pools }, [...facts, addressEntry(message)], context)
       }
-      case "service-gone":
+      case "service-deleted":
         return write(
           state,
-          [deletionFact(message.atMs, `service ${message.service}`), serviceGoneEntry(message)],
+          [deletionFact(message.atMs, `service ${message.service}`), buildServiceDeletedEntry(message)],
           context,
         )
-      case "configuration-judged":
+      case "configuration-checked":
         return write(state, [configurationEntry(message)], context)
       case "announcement-changed": {
-        const { atMs, service, on } = message
-        const facts = announcementFacts(atMs, service, on, state.view)
-        return write({ ...state, view: on.view }, [...facts, ...announcementEntries(message)], context)
+        const { atMs, service, inputs } = message
+        const facts = announcementFacts(atMs, service, inputs, state.view)
+        return write({ ...state, view: inputs.view }, [...facts, ...announcementEntries(message)], context)
       }
       case "layer2-event":
         return write(state, [layer2Entry(message)], context)
@@ -133,7 +133,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
       case "read":
         return read(state, message, context)
       case "stopping": {
-        const next = write(state, [{ atMs: message.atMs, what: "stopped" }], context)
+        const next = write(state, [{ atMs: message.atMs, type: "stopped" }], context)
         const written = state.config.files?.flush() ?? Promise.resolve()
         void written.then(() => context.send(message.replyTo, "written"))
         return next
@@ -152,9 +152,9 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
 function configurationEntry({
   atMs,
   condition,
-}: HistoryCommand & { readonly kind: "configuration-judged" }): HistoryEntry {
+}: HistoryCommand & { readonly kind: "configuration-checked" }): HistoryEntry {
   const { status, message: reasons } = condition
-  return { atMs, what: status === "True" ? "configuration-adopted" : "configuration-refused", reasons }
+  return { atMs, type: status === "True" ? "configuration-adopted" : "configuration-refused", reasons }
 }
 
 function write(
@@ -169,7 +169,7 @@ function write(
 }
 
 const truncateReason = (entry: HistoryEntry | RecordedFact): HistoryEntry | RecordedFact =>
-  entry.what === "fact" || entry.reasons === undefined
+  entry.type === "fact" || entry.reasons === undefined
     ? entry
     : { ...entry, reasons: truncateText(entry.reasons, maxReasonLength) }
 

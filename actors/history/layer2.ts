@@ -5,28 +5,28 @@ import type { HistoryEntry } from "./entry.ts"
 
 /** Returns the entry for a layer 2 event, or undefined if the event is not recorded. */
 export function layer2Entry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
-  switch (event.what) {
+  switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause, reasons } = event
       const evidence = reasons.join("; ")
       const reason = `${describeCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
-      return { atMs, what: "taken-over", ips: [ip], from, reasons: `on ${name}, ${reason}` }
+      return { atMs, type: "taken-over", ips: [ip], from, reasons: `on ${name}, ${reason}` }
     }
     case "yielded":
-      return { atMs, what: "given-back", ips: [event.ip], to: event.to, reasons: `on ${name}` }
+      return { atMs, type: "handed-back", ips: [event.ip], to: event.to, reasons: `on ${name}` }
     case "handed-over": {
       const { ip, to, mac, afterMs } = event
       const observation =
         mac === undefined ? "no takeover was observed" : `${to ?? "the new leader"} announced it from ${mac}`
       const reasons = `on ${name}, ${observation} after ${Math.round(afterMs)} ms`
-      return omitUndefined({ atMs, what: "handed-over", ips: [ip], to, reasons })
+      return omitUndefined({ atMs, type: "handed-over", ips: [ip], to, reasons })
     }
     case "conflict": {
       const { ip, mac, answer } = event
-      return { atMs, what: "conflict", ips: [ip], mac, reasons: `on ${name}, ${conflictActions[answer]}` }
+      return { atMs, type: "conflict", ips: [ip], mac, reasons: `on ${name}, ${conflictActions[answer]}` }
     }
     case "split-brain":
-      return { atMs, what: "split-brain", ips: [event.ip], node: event.node, reasons: `on ${name}` }
+      return { atMs, type: "split-brain", ips: [event.ip], node: event.node, reasons: `on ${name}` }
     case "contested":
     case "paused":
       return undefined

@@ -30,10 +30,10 @@ export function mergeHistories(all: readonly FetchedHistory[]): readonly Sourced
  */
 export function clockAheadMs(
   nowMs: number,
-  { requestedAtMs: askedMs, receivedAtMs: answeredMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
+  { requestedAtMs, receivedAtMs: answeredMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
 ): number {
-  if (nowMs >= askedMs && nowMs <= answeredMs) return 0
-  return Math.round(nowMs - (askedMs + answeredMs) / 2)
+  if (nowMs >= requestedAtMs && nowMs <= answeredMs) return 0
+  return Math.round(nowMs - (requestedAtMs + answeredMs) / 2)
 }
 
 /** Upper bound of the skew between clocks synchronized by NTP. */
@@ -44,7 +44,7 @@ function sortCausesFirst(entries: readonly SourcedEntry[]): readonly SourcedEntr
   const ordered = [...entries]
   for (let i = 0; i < ordered.length; i++) {
     const effect = ordered[i]
-    if (effect === undefined || (effect.what !== "given-back" && effect.what !== "handed-over")) continue
+    if (effect === undefined || (effect.type !== "handed-back" && effect.type !== "handed-over")) continue
     const untilMs = effect.atMs + maxSkewMs
     let cause = i + 1
     while (cause < ordered.length && (ordered[cause]?.atMs ?? 0) <= untilMs && !isClaim(ordered[cause], effect)) cause++
@@ -58,9 +58,9 @@ function sortCausesFirst(entries: readonly SourcedEntry[]): readonly SourcedEntr
 
 const isClaim = (
   entry: SourcedEntry | undefined,
-  { to, ips }: Extract<SourcedEntry, { readonly what: "given-back" | "handed-over" }>,
+  { to, ips }: Extract<SourcedEntry, { readonly type: "handed-back" | "handed-over" }>,
 ) =>
   entry !== undefined &&
   entry.by === to &&
-  (entry.what === "taken-over" || (entry.what === "announcement-begun" && entry.protocol === "layer2")) &&
+  (entry.type === "taken-over" || (entry.type === "announcement-started" && entry.protocol === "layer2")) &&
   entry.ips.some((ip) => ips.includes(ip))

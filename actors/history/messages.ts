@@ -22,7 +22,7 @@ export type HistoryCommand =
   | AddressesDecided
   /** A Service released its addresses because it was deleted or changed its class. */
   | {
-      readonly kind: "service-gone"
+      readonly kind: "service-deleted"
       readonly atMs: number
       readonly service: ServiceKey
       readonly ips: readonly string[]
@@ -32,7 +32,7 @@ export type HistoryCommand =
   | BgpReport
   | BfdReport
   /** A configuration was activated or rejected. */
-  | { readonly kind: "configuration-judged"; readonly atMs: number; readonly condition: ConfigurationCondition }
+  | { readonly kind: "configuration-checked"; readonly atMs: number; readonly condition: ConfigurationCondition }
   | { readonly kind: "entry"; readonly entry: HistoryEntry }
   | ReadHistory
   /** Records the shutdown. The reply is sent when the file is complete. */
@@ -42,7 +42,7 @@ export type HistoryCommand =
 /** An allocation decision that changed a Service. */
 export interface AddressesDecided {
   readonly kind: "addresses-decided"
-  /** See the entry `address-given`. */
+  /** See the entry `address-assigned`. */
   readonly overwrittenBy?: string
   readonly atMs: number
   readonly service: ServiceKey
@@ -50,7 +50,7 @@ export interface AddressesDecided {
   readonly before: readonly string[]
   readonly decision: Pick<ServiceOutcome, "state" | "ingress" | "condition">
   readonly reasons: readonly AllocationReason[]
-  readonly on: AllocationInputs
+  readonly inputs: AllocationInputs
 }
 
 /** The inputs of an allocation decision. */
@@ -76,7 +76,7 @@ export interface AnnouncementChanged {
   readonly before: Announcement | undefined
   readonly after: Announcement | undefined
   readonly verdict: ServiceVerdict
-  readonly on: ElectionInput
+  readonly inputs: ElectionInput
 }
 
 export interface ReadHistory {
@@ -90,7 +90,7 @@ export interface ReadHistory {
 /** The filter and position of a history query. */
 export interface HistoryQuery {
   /** Selects entries that mention one of these addresses, Services, nodes or peers. Empty selects all. */
-  readonly about: readonly string[]
+  readonly subjects: readonly string[]
   /** Includes the inputs of decisions, for `troupe history replay`. */
   readonly facts?: boolean
   /** Selects entries after this time, in Unix milliseconds. */

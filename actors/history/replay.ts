@@ -45,15 +45,15 @@ export interface ReplayDifference {
 
 /** This version would make no change. */
 interface Unchanged {
-  readonly what: "unchanged"
+  readonly type: "unchanged"
   readonly reasons?: string
 }
 
 /** The entries that can be replayed. */
-type Decision = Extract<HistoryEntry, { readonly what: `address-${string}` | `announcement-${string}` }>
+type Decision = Extract<HistoryEntry, { readonly type: `address-${string}` | `announcement-${string}` }>
 
 const isDecision = (entry: HistoryEntry | RecordedFact): entry is Decision =>
-  entry.what.startsWith("address-") || entry.what.startsWith("announcement-")
+  entry.type.startsWith("address-") || entry.type.startsWith("announcement-")
 
 /**
  * Repeats the decisions in one process's history, which must be sorted oldest first.
@@ -64,7 +64,7 @@ export function replay(recorded: readonly (HistoryEntry | RecordedFact)[]): Repl
   const differences: ReplayDifference[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
-    if (entry.what === "fact") facts.add(entry)
+    if (entry.type === "fact") facts.add(entry)
     else if (isDecision(entry)) {
       const now = "protocol" in entry ? replayAnnouncement(entry, facts) : replayAllocation(entry, facts)
       if (now === undefined) unknown++
@@ -77,7 +77,7 @@ export function replay(recorded: readonly (HistoryEntry | RecordedFact)[]): Repl
 
 /** Ignores the reason text, whose wording may differ between versions. */
 const isSame = (was: Decision, now: ReplayDifference["now"]): boolean =>
-  "what" in now &&
+  "type" in now &&
   isDeepStrictEqual({ ...was, reasons: "", overwrittenBy: "" }, { ...now, reasons: "", overwrittenBy: "" })
 
 function replayAnnouncement(
@@ -85,38 +85,38 @@ function replayAnnouncement(
   facts: FactStore,
 ): HistoryEntry | Unchanged | undefined {
   const { atMs, service: key, protocol, ips } = entry
-  const before = entry.what === "announcement-ended" ? ips : undefined
-  const on = facts.announcementOf(key)
-  if (on === undefined) return undefined
-  const verdict = decideService(on.service, on.endpoints, on.view, on)
+  const before = entry.type === "announcement-ended" ? ips : undefined
+  const inputs = facts.announcementOf(key)
+  if (inputs === undefined) return undefined
+  const verdict = decideService(inputs.service, inputs.endpoints, inputs.view, inputs)
   const { decision } = verdict
   const chosen = decision.kind === "considered" ? decision[protocol].decision.kind : "withhold"
   const after = announcedAddresses(applyDecision(undefined, decision).after, protocol)
   const change = { protocol, before, after: chosen === "undecided" ? before : after }
   return (
-    announcementEntry(change, { atMs, service: key, verdict, on }) ?? {
-      what: "unchanged",
+    announcementEntry(change, { atMs, service: key, verdict, inputs }) ?? {
+      type: "unchanged",
       reasons: describeAnnouncementReasons(verdict, protocol),
     }
   )
 }
 
 function replayAllocation(
-  entry: Extract<Decision, { readonly what: `address-${string}` }>,
+  entry: Extract<Decision, { readonly type: `address-${string}` }>,
   facts: FactStore,
 ): ReplayDifference["now"] | undefined {
   const { atMs, service: key } = entry
-  const on = facts.service(key)
-  if (on === undefined) return undefined
+  const inputs = facts.service(key)
+  if (inputs === undefined) return undefined
   // The Service was deleted, so there is no decision to repeat.
-  if (on === "gone") return entry
-  const { service, hints = {}, exchanges } = on
+  if (inputs === "gone") return entry
+  const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
   const verdict = runWithRecordedResponses(converge(service, facts.pools, hints), exchanges)
   if ("kind" in verdict) return verdict
   return (
     addressEntry({ atMs, service: key, before: ingressOf(service), ...verdict }) ?? {
-      what: "unchanged",
+      type: "unchanged",
     }
   )
 }
@@ -141,13 +141,13 @@ class FactStore {
   #view: ClusterView | undefined
   nodeName: string | undefined
 
-  add({ about, is }: RecordedFact): void {
-    if (about === "everything") {
+  add({ subject, value }: RecordedFact): void {
+    if (subject === "everything") {
       this.#isComplete = true
-      if (is === undefined) this.#facts.clear()
-    } else this.#facts.set(about, is === undefined ? "gone" : fromJson(is))
-    if (about === "speaker") this.nodeName = this.#speaker?.nodeName
-    if (!about.startsWith("service ")) this.#view = undefined
+      if (value === undefined) this.#facts.clear()
+    } else this.#facts.set(subject, value === undefined ? "gone" : fromJson(value))
+    if (subject === "speaker") this.nodeName = this.#speaker?.nodeName
+    if (!subject.startsWith("service ")) this.#view = undefined
   }
 
   /** Returns undefined if the Service's facts are missing. */
@@ -190,7 +190,7 @@ class FactStore {
   }
 
   *#all<T>(kind: "node" | "pool"): Iterable<[string, T]> {
-    for (const [about, is] of this.#facts)
-      if (about.startsWith(`${kind} `) && is !== "gone") yield [about.slice(kind.length + 1), is as T]
+    for (const [subject, value] of this.#facts)
+      if (subject.startsWith(`${kind} `) && value !== "gone") yield [subject.slice(kind.length + 1), value as T]
   }
 }

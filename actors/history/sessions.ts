@@ -17,10 +17,10 @@ export function sessionEntries(
     // The session may have flapped between the two reports.
     const wasLost = was && (!is || earlier?.sinceMs !== sinceMs)
     return [
-      ...(wasLost ? [{ ...aboutOf(session), atMs: sinceMs, what: "session-down" as const, reasons: lastError }] : []),
-      ...(is && (!was || wasLost) ? [{ ...aboutOf(session), atMs: sinceMs, what: "session-up" as const }] : []),
+      ...(wasLost ? [{ ...aboutOf(session), atMs: sinceMs, type: "session-down" as const, reasons: lastError }] : []),
+      ...(is && (!was || wasLost) ? [{ ...aboutOf(session), atMs: sinceMs, type: "session-up" as const }] : []),
       ...(is && session.prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0))
-        ? [{ ...aboutOf(session), atMs, what: "routes-sent" as const, routes: session.prefixesSent }]
+        ? [{ ...aboutOf(session), atMs, type: "routes-sent" as const, routes: session.prefixesSent }]
         : []),
     ]
   })
@@ -29,7 +29,7 @@ export function sessionEntries(
     ...changes,
     ...gone.map((session): HistoryEntry => {
       const reasons = "the BGPPeer no longer applies to this node"
-      return { ...aboutOf(session), atMs, what: "session-down", reasons }
+      return { ...aboutOf(session), atMs, type: "session-down", reasons }
     }),
   ]
 }
@@ -43,7 +43,7 @@ export function bfdEntries(
   return now.flatMap(({ key, state, peer: address, sinceMs: atMs, diagnostic }): HistoryEntry[] => {
     const isUp = state === "up"
     if (isUp === (wasUp.get(key) ?? false)) return []
-    return [isUp ? { atMs, what: "path-up", address } : { atMs, what: "path-down", address, reasons: diagnostic }]
+    return [isUp ? { atMs, type: "path-up", address } : { atMs, type: "path-down", address, reasons: diagnostic }]
   })
 }
 

@@ -24,7 +24,7 @@ export interface ProbeCounts {
   readonly mac: string
   readonly interface: string
   readonly byBroadcast: number
-  readonly toThisNodeAlone: number
+  readonly unicastToThisNode: number
   readonly answered: number
   /** When the last request came. */
   readonly atMs: number
@@ -183,12 +183,12 @@ function emptyCounts() {
 /** Adds probe counts. Evicts the oldest sender at the limit, because a host can use a new MAC for each probe. */
 function countProbes(counts: Map<string, ProbeCounts>, more: ProbeCounts): void {
   const key = `${more.ip} ${more.mac} ${more.interface}`
-  const { byBroadcast = 0, toThisNodeAlone = 0, answered = 0 } = counts.get(key) ?? {}
+  const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}
   counts.delete(key)
   counts.set(key, {
     ...more,
     byBroadcast: byBroadcast + more.byBroadcast,
-    toThisNodeAlone: toThisNodeAlone + more.toThisNodeAlone,
+    unicastToThisNode: unicastToThisNode + more.unicastToThisNode,
     answered: answered + more.answered,
   })
   const [oldest] = counts.keys()

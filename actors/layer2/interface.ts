@@ -65,7 +65,7 @@ export type InterfaceMessage =
 
 export interface InterfaceState {
   readonly config: InterfaceConfig
-  readonly ledger: FrameCounter
+  readonly frameCounter: FrameCounter
   readonly activity: LinkActivity
   readonly desired: InterfaceDesired | undefined
   /** The table's answers that are in force. */
@@ -77,7 +77,7 @@ export interface InterfaceState {
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<WatchMessage> | undefined
   readonly generation: number
-  readonly wire: AnswerOverrides
+  readonly overrides: AnswerOverrides
   readonly responders: Readonly<Partial<Record<Protocol, Responder>>>
   /** The addresses that are announced: wanted here, and their protocol has a socket. */
   readonly announced: Set<Ip>
@@ -105,7 +105,9 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
   },
   start: (config, context) => ({
     config,
-    ledger: new FrameCounter((soon) => context.timers.set("flush", soon ? flushSoonMs : flushMs, { kind: "flush" })),
+    frameCounter: new FrameCounter((soon) =>
+      context.timers.set("flush", soon ? flushSoonMs : flushMs, { kind: "flush" }),
+    ),
     activity: new LinkActivity(),
     desired: undefined,
     answers: new Map(),
@@ -114,7 +116,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
     isWatchStarted: false,
     watch: undefined,
     generation: 0,
-    wire: noOverrides,
+    overrides: noOverrides,
     responders: {},
     announced: new Set(),
     bursts: new Map(),
@@ -127,11 +129,11 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
         updateWatch(state, undefined, context)
         return { ...state, isWatchStarted: state.watch !== undefined }
       case "watch-late":
-        return commit(state, state.wire, context)
-      case "wire":
+        return commit(state, state.overrides, context)
+      case "overrides":
         return onOverrides(state, message, context)
       case "announce":
-        return announceAgain(state, message.ips, message.how, context)
+        return announceAgain(state, message.ips, message.mode, context)
       case "burst":
         return announce(state, context)
       case "flush":
@@ -155,7 +157,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
 function desired(before: InterfaceState, message: InterfaceDesired, context: Self): InterfaceState {
   const { config, watched, answers } = before
   const { link, taken } = message
-  const wire = message.watch === "frozen" ? undefined : message.watch
+  const livenessConfig = message.watch === "frozen" ? undefined : message.watch
   const readsAll = before.desired === undefined || selectionOf(before.desired) !== selectionOf(message)
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
@@ -166,13 +168,14 @@ function desired(before: InterfaceState, message: InterfaceDesired, context: Sel
     const answer = answerOn(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
-    if (wire !== undefined && watchedOn(message, wire, ip, address) !== undefined) watched.add(ip)
+    if (livenessConfig !== undefined && watchedOn(message, livenessConfig, ip, address) !== undefined) watched.add(ip)
     else watched.delete(ip)
   }
   if (changed.length === 0) before.responders.ndp?.retryGroups()
   const state = { ...before, desired: { ...message, changed: [] }, waiting }
   const isWatching =
-    watched.size > 0 || (wire?.liveness === true && includesInterface(wire.watchesNodesOn ?? [], link.name))
+    watched.size > 0 ||
+    (livenessConfig?.liveness === true && includesInterface(livenessConfig.watchesNodesOn ?? [], link.name))
   if (readsAll || isWatching !== (state.watch !== undefined)) {
     context.send(config.parent, {
       kind: "watch-changed",
@@ -182,7 +185,7 @@ function desired(before: InterfaceState, message: InterfaceDesired, context: Sel
   }
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
-    const overrides = message.watch === "frozen" ? state.wire : noOverrides
+    const overrides = message.watch === "frozen" ? state.overrides : noOverrides
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
@@ -190,7 +193,7 @@ function desired(before: InterfaceState, message: InterfaceDesired, context: Sel
   if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
-    ? reconcile(next, { ...state.wire, taken: taken.intersection(watched) }, [], context)
+    ? reconcile(next, { ...state.overrides, taken: taken.intersection(watched) }, [], context)
     : next
 }
 
@@ -199,10 +202,10 @@ const selectionOf = ({ arp, ndp, watch }: InterfaceDesired): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
 /** Brings the waiting answers into force. */
-function commit(state: InterfaceState, wire: AnswerOverrides, context: Self): InterfaceState {
+function commit(state: InterfaceState, livenessConfig: AnswerOverrides, context: Self): InterfaceState {
   context.timers.cancel("watch-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
-  return reconcile({ ...state, waiting: undefined }, wire, state.waiting?.keys() ?? [], context)
+  return reconcile({ ...state, waiting: undefined }, livenessConfig, state.waiting?.keys() ?? [], context)
 }
 
 function spawnWatch(
@@ -221,9 +224,11 @@ function spawnWatch(
 function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, context: Self): void {
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
-  const { link, arp, ndp, watch: wire } = desired
-  const { self, members, liveness, conflictPolicy } = wire
-  const addresses = [...(changed ?? watched)].flatMap((ip) => watchedOn(desired, wire, ip, config.table.get(ip)) ?? [])
+  const { link, arp, ndp, watch: livenessConfig } = desired
+  const { self, members, liveness, conflictPolicy } = livenessConfig
+  const addresses = [...(changed ?? watched)].flatMap(
+    (ip) => watchedOn(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
+  )
   const mac = formatMac(link.mac)
   context.send(watch, {
     kind: "desired",
@@ -238,30 +243,40 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
 }
 
 /** Returns the overrides that a new watch inherits, including announced addresses that this node no longer leads. */
-function inheritedOverrides({ wire, announced }: InterfaceState, addresses: readonly RankedAddress[]): AnswerOverrides {
-  const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !wire.taken.has(ip))
-  if (others.length === 0) return wire
-  return { ...wire, handingOver: new Set([...(wire.handingOver ?? []), ...others.map(({ ip }) => ip)]) }
+function inheritedOverrides(
+  { overrides: livenessConfig, announced }: InterfaceState,
+  addresses: readonly RankedAddress[],
+): AnswerOverrides {
+  const others = addresses.filter(
+    ({ ip, role }) => role !== "own" && announced.has(ip) && !livenessConfig.taken.has(ip),
+  )
+  if (others.length === 0) return livenessConfig
+  return {
+    ...livenessConfig,
+    handingOver: new Set([...(livenessConfig.handingOver ?? []), ...others.map(({ ip }) => ip)]),
+  }
 }
 
 function onOverrides(
   state: InterfaceState,
-  { generation, wire }: Extract<WatchOutput, { kind: "wire" }>,
+  { generation, overrides: livenessConfig }: Extract<WatchOutput, { kind: "overrides" }>,
   context: Self,
 ): InterfaceState {
   if (state.watch === undefined) return state
-  return generation === state.generation ? commit(state, wire, context) : reconcile(state, wire, [], context)
+  return generation === state.generation
+    ? commit(state, livenessConfig, context)
+    : reconcile(state, livenessConfig, [], context)
 }
 
 function announceAgain(
   state: InterfaceState,
   ips: readonly Ip[],
-  how: "burst" | "once",
+  mode: "burst" | "once",
   context: Self,
 ): InterfaceState {
   const announced = ips.filter((ip) => state.announced.has(ip))
   // A single announcement that the packet limit refuses is queued as a burst.
-  const queued = how === "burst" ? announced : announced.filter((ip) => !tryAnnounce(state, ip))
+  const queued = mode === "burst" ? announced : announced.filter((ip) => !tryAnnounce(state, ip))
   return announce(
     { ...state, bursts: restartBursts(state.bursts, queued, context.environment.clock.monotonicMs()) },
     context,
@@ -272,40 +287,45 @@ const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
   responders[protocolOf(ip)]?.announce(ip) !== false
 
 /** Updates the sockets, and the multicast groups and announcements of the addresses that `changed` or whose override did. */
-function reconcile(state: InterfaceState, wire: AnswerOverrides, changed: Iterable<Ip>, context: Self): InterfaceState {
+function reconcile(
+  state: InterfaceState,
+  livenessConfig: AnswerOverrides,
+  changed: Iterable<Ip>,
+  context: Self,
+): InterfaceState {
   const { desired, answers, announced } = state
   if (desired === undefined) return state
   const arp = responderFor("arp", state, desired, context)
   const ndp = responderFor("ndp", state, desired, context)
   const responders = { ...(arp === undefined ? {} : { arp }), ...(ndp === undefined ? {} : { ndp }) }
-  const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, wire) }
+  const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, livenessConfig) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
-  const all = hasSameSockets ? [] : [...answers.keys(), ...changedOverrides(noOverrides, wire)]
+  const all = hasSameSockets ? [] : [...answers.keys(), ...changedOverrides(noOverrides, livenessConfig)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
-  for (const ip of new Set([...changed, ...changedOverrides(state.wire, wire), ...all])) {
+  for (const ip of new Set([...changed, ...changedOverrides(state.overrides, livenessConfig), ...all])) {
     const protocol = protocolOf(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
     // An address that is being handed over is answered for, but its new leader announces it.
-    if (!isAnswered || wire.handingOver?.has(ip) === true) {
+    if (!isAnswered || livenessConfig.handingOver?.has(ip) === true) {
       if (announced.delete(ip)) ended.add(ip)
     } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {
       announced.add(ip)
       started.add(ip)
     }
   }
-  const next = { ...state, wire, responders }
+  const next = { ...state, livenessConfig, responders }
   if (ended.size + started.size === 0) return reportHandOverEnd(next, context)
   const bursts = updateBursts(state.bursts, ended, started, context.environment.clock.monotonicMs())
   return reportHandOverEnd(announce({ ...next, bursts }, context), context)
 }
 
 function reportHandOverEnd(state: InterfaceState, context: Self): InterfaceState {
-  const { handingOver: name, waiting, wire, ...rest } = state
-  if (name === undefined || waiting !== undefined || wire.handingOver !== undefined) return state
+  const { handingOver: name, waiting, overrides: livenessConfig, ...rest } = state
+  if (name === undefined || waiting !== undefined || livenessConfig.handingOver !== undefined) return state
   context.send(state.config.parent, { kind: "interface-handed-over", name })
-  return { ...rest, waiting, wire }
+  return { ...rest, waiting, overrides: livenessConfig }
 }
 
 const protocolOf = (ip: Ip): Protocol => (familyOf(ip) === "ipv4" ? "arp" : "ndp")
@@ -333,7 +353,7 @@ function responderFor(
     : new Responder(protocol, link, {
         environment,
         log,
-        ledger: state.ledger,
+        frameCounter: state.frameCounter,
         activity: state.activity,
         resources: state.config.resources,
         receive,
@@ -354,7 +374,7 @@ function announce(state: InterfaceState, context: Self): InterfaceState {
   return { ...state, bursts }
 }
 
-function flush({ ledger, config }: InterfaceState, context: Self): void {
-  const counts = ledger.take()
+function flush({ frameCounter, config }: InterfaceState, context: Self): void {
+  const counts = frameCounter.take()
   if (counts !== undefined) context.send(config.parent, { kind: "counted", counts })
 }

@@ -77,7 +77,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       takenBefore: undefined,
       watching: new Set(),
       ownMacs: new Set(),
-      wire: undefined,
+      livenessConfig: undefined,
       leaving: false,
       masters: new Map(),
       present: [],
@@ -86,8 +86,8 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
       totals: new FrameTotals(table.entries),
-      wireTotals: noLivenessCounts,
-      wired: new Map(),
+      livenessTotals: noLivenessCounts,
+      watchReports: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
       subscribers: [],
       eventSubscriber: undefined,
@@ -112,7 +112,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       case "scan":
         context.timers.set("scan", Math.max(scanEveryMs, scanMsPerInterface * state.answering.size), message)
         // A gossip actor that was restarted has forgotten its subscriber.
-        subscribeKeys(state.wire, context)
+        subscribeKeys(state.livenessConfig, context)
         return scan(state, "resync", context)
       case "ready":
         updateInterface(state, message.name, [], context)
@@ -140,13 +140,16 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         if (message.isWatching && state.answering.has(message.name)) state.watching.add(message.name)
         else state.watching.delete(message.name)
         return state
-      case "wire-counted": {
-        const wired = new Map(state.wired)
+      case "liveness-counted": {
+        const watchReports = new Map(state.watchReports)
         // A watch reports once more when it ends. If nothing is watched there any more, the report is out of date.
-        if (!state.watching.has(message.name)) wired.delete(message.name)
-        else wired.set(message.name, message)
+        if (!state.watching.has(message.name)) watchReports.delete(message.name)
+        else watchReports.set(message.name, message)
         state.totals.add({ ...noCounts, dropped: message.dropped })
-        return reportSoon({ ...state, wired, wireTotals: sumLivenessCounts(state.wireTotals, message.counts) }, context)
+        return reportSoon(
+          { ...state, watchReports, livenessTotals: sumLivenessCounts(state.livenessTotals, message.counts) },
+          context,
+        )
       }
       case "layer2-event":
         if (state.eventSubscriber !== undefined) context.send(state.eventSubscriber, message)
@@ -184,8 +187,9 @@ function settingsOf(config: Layer2Config): (name: string) => InterfaceSettings {
   }
 }
 
-function subscribeKeys(wire: Layer2State["wire"], context: Self): void {
-  if (wire?.gossip !== undefined) context.send(wire.gossip, { kind: "subscribe-keys", subscriber: context.self })
+function subscribeKeys(livenessConfig: Layer2State["livenessConfig"], context: Self): void {
+  if (livenessConfig?.gossip !== undefined)
+    context.send(livenessConfig.gossip, { kind: "subscribe-keys", subscriber: context.self })
 }
 
 function publishNodes(state: Layer2State, context: Self): Layer2State {
@@ -210,9 +214,13 @@ function updateTable(state: Layer2State, { update, taken }: Layer2Table, context
   const previous = table.apply(update, context)
   if (previous === undefined) return state
   totals.prune(previous.keys())
-  if (state.resources.keys.length === 0) subscribeKeys(table.header?.wire, context)
+  if (state.resources.keys.length === 0) subscribeKeys(table.header?.livenessConfig, context)
   context.environment.realTime?.(table.entries.size > 0)
-  return notifyInterfaces({ ...state, wire: table.header?.wire, takenBefore: taken }, [...previous.keys()], context)
+  return notifyInterfaces(
+    { ...state, livenessConfig: table.header?.livenessConfig, takenBefore: taken },
+    [...previous.keys()],
+    context,
+  )
 }
 
 function notifyInterfaces(state: Layer2State, changed: readonly Ip[], context: Self): Layer2State {
@@ -225,8 +233,16 @@ function updateInterface(state: Layer2State, name: string, changed: readonly Ip[
   if (answering === undefined) return
   const { child, link, arp, ndp } = answering
   // An interface that has crashed has forgotten which addresses it had taken over.
-  const taken = state.wired.get(name)?.wire.taken ?? state.takenBefore
-  context.send(child, { kind: "desired", link, arp, ndp, changed, watch: state.leaving ? "frozen" : state.wire, taken })
+  const taken = state.watchReports.get(name)?.overrides.taken ?? state.takenBefore
+  context.send(child, {
+    kind: "desired",
+    link,
+    arp,
+    ndp,
+    changed,
+    watch: state.leaving ? "frozen" : state.livenessConfig,
+    taken,
+  })
 }
 
 function changed(state: Layer2State, context: Self): Layer2State {
@@ -240,7 +256,7 @@ function changed(state: Layer2State, context: Self): Layer2State {
  * Lists the interfaces and updates their actors. With `resync`, unchanged interfaces are updated too, so that they
  * retry failed operations.
  */
-function scan(state: Layer2State, how: "changes-only" | "resync", context: Self): Layer2State {
+function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self): Layer2State {
   const scannedMs = context.environment.clock.monotonicMs()
   const links = context.environment.packets.interfaces("cached")
   if (!links.ok) {
@@ -256,7 +272,7 @@ function scan(state: Layer2State, how: "changes-only" | "resync", context: Self)
     context.stop(child)
     state.watching.delete(name)
   }
-  const wired = new Map([...state.wired].filter(([name]) => names.has(name)))
+  const watchReports = new Map([...state.watchReports].filter(([name]) => names.has(name)))
   const answering = new Map<string, ActiveInterface>()
   for (const { link, use } of wanted) {
     const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
@@ -276,13 +292,13 @@ function scan(state: Layer2State, how: "changes-only" | "resync", context: Self)
     down,
     answering,
     macs,
-    wired,
+    watchReports,
     handingOver: replyIfDone(handed, context),
   }
   state.ownMacs.clear()
   for (const mac of macs) state.ownMacs.add(mac)
   for (const [name, now] of answering) {
-    if (how === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
+    if (mode === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }
   const same = isDeepStrictEqual(linksOf(next), linksOf(state))
   // Elections depend on these facts, so they are reported at once.

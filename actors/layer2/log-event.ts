@@ -1,12 +1,12 @@
 import type { LivenessEvent } from "../../cluster/liveness/state.ts"
 import type { Log } from "../../supervision/actor.ts"
 
-/** Logs a liveness event. `where` holds the log fields for the interface and its MAC. */
-export function logLivenessEvent(event: LivenessEvent, where: Readonly<Record<string, string>>, log: Log): void {
-  switch (event.what) {
+/** Logs a liveness event. `logFields` holds the log fields for the interface and its MAC. */
+export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Record<string, string>>, log: Log): void {
+  switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause, reasons } = event
-      const fields = { event: "takeOver", ip, from, cause, reasons, ...where }
+      const fields = { event: "takeOver", ip, from, cause, reasons, ...logFields }
       return log.warn("taking over the address of a failed node", fields)
     }
     case "yielded":
@@ -15,7 +15,7 @@ export function logLivenessEvent(event: LivenessEvent, where: Readonly<Record<st
         ip: event.ip,
         to: event.to,
         mac: event.mac,
-        ...where,
+        ...logFields,
       })
     case "contested": {
       const { ip, by, mac, defended } = event
@@ -25,7 +25,7 @@ export function logLivenessEvent(event: LivenessEvent, where: Readonly<Record<st
         by,
         mac,
         defended,
-        ...where,
+        ...logFields,
       })
     }
     case "split-brain": {
@@ -35,7 +35,7 @@ export function logLivenessEvent(event: LivenessEvent, where: Readonly<Record<st
         ip,
         node,
         mac,
-        ...where,
+        ...logFields,
       })
     }
     case "conflict": {
@@ -45,17 +45,17 @@ export function logLivenessEvent(event: LivenessEvent, where: Readonly<Record<st
         ip,
         mac,
         answer,
-        ...where,
+        ...logFields,
       })
     }
     case "handed-over": {
       const { ip, to, mac, afterMs } = event
-      const fields = { event: "handOver", ip, to, mac, afterMs: Math.round(afterMs), ...where }
+      const fields = { event: "handOver", ip, to, mac, afterMs: Math.round(afterMs), ...logFields }
       if (mac === undefined) return log.warn("hand-over timed out before another node announced the address", fields)
       return log.info("another node has taken the address over", fields)
     }
     case "paused":
-      return log.debug("this thread was paused, restarting heartbeat timeouts", { lateMs: event.lateMs, ...where })
+      return log.debug("this thread was paused, restarting heartbeat timeouts", { lateMs: event.lateMs, ...logFields })
     default:
       return event satisfies never
   }

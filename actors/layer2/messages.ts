@@ -37,7 +37,7 @@ export interface Layer2Table {
 
 /** The part of the table that belongs to no address. */
 export interface Layer2Header {
-  readonly wire?: LivenessConfig
+  readonly livenessConfig?: LivenessConfig
 }
 
 /** The reply to `get-request-counts`. */
@@ -65,7 +65,7 @@ export interface Layer2Address {
   /** Nodes that outrank this one in the election, best first, alive or not. */
   readonly ahead?: readonly string[]
   /** Nodes that outrank this one unless a `sticky` claim or a drain, which travel by gossip, is counted. */
-  readonly aheadIfGossipIsLate?: readonly string[]
+  readonly aheadWithStaleGossip?: readonly string[]
   /** For a standby: the interfaces of each node of `ahead` that does not announce on all of its interfaces. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
@@ -105,7 +105,7 @@ export interface Layer2Report {
   readonly gratuitousSent: Readonly<Record<string, number>>
   /** Dropped frames by reason. Absent if there are none. */
   readonly dropped?: Readonly<Record<string, number>>
-  readonly wire?: LivenessReport
+  readonly liveness?: LivenessReport
 }
 
 /** The state of failure detection on all interfaces. */
@@ -123,7 +123,7 @@ export interface LivenessReport {
    * Addresses whose leader answers heartbeats but not ARP or NDP, each with the leader's name. Absent if there are
    * none.
    */
-  readonly unheard?: Readonly<Record<string, string>>
+  readonly silentLeaders?: Readonly<Record<string, string>>
 }
 
 /** The monitored nodes that answer heartbeats on any interface, and those that have stopped. */

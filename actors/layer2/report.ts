@@ -41,56 +41,59 @@ export function withMonitoredNodes(
   { name, nodes }: InterfaceNodesReport,
 ): Layer2State["monitoredNodes"] {
   const next = new Map(before)
-  if (nodes.heard.length === 0 && nodes.silent.length === 0) next.delete(name)
+  if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
   else next.set(name, nodes)
   return next
 }
 
 /** Merges all interfaces. A node is silent only if it answers on none. */
 export function mergeMonitoredNodes(interfaces: Layer2State["monitoredNodes"]): MonitoredNodesReport {
-  const heard = new Set(interfaces.values().flatMap((nodes) => nodes.heard))
-  const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(heard)
-  return { kind: "monitored-nodes", heard: [...heard], silent: [...silent] }
+  const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
+  const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)
+  return { kind: "monitored-nodes", responsive: [...responsive], silent: [...silent] }
 }
 
 /** Builds the report for subscribers, with all totals or only the changed ones. */
 export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"): Layer2Report {
-  const { totals, wire, wired, wireTotals } = state
-  const all = (which: keyof OnWire) => [...new Set(wired.values().flatMap(({ wire }) => wire[which] ?? []))].sort()
+  const { totals, livenessConfig, watchReports, livenessTotals } = state
+  const all = (which: keyof OnWire) =>
+    [...new Set(watchReports.values().flatMap(({ overrides: livenessConfig }) => livenessConfig[which] ?? []))].sort()
   const handingOver = all("handingOver")
-  const unheard = unreachableAddresses(wired)
+  const silentLeaders = unreachableAddresses(watchReports)
   return {
     kind: "layer2-report",
     ...linksOf(state),
     ...totals.report(scope),
-    ...(wire === undefined
+    ...(livenessConfig === undefined
       ? {}
       : {
-          wire: {
-            counts: wireTotals,
-            heartbeats: heartbeatsOf(wired),
+          liveness: {
+            counts: livenessTotals,
+            heartbeats: heartbeatsOf(watchReports),
             taken: all("taken"),
             yielded: all("yielded"),
             ...(handingOver.length === 0 ? {} : { handingOver }),
-            ...(Object.keys(unheard).length === 0 ? {} : { unheard }),
+            ...(Object.keys(silentLeaders).length === 0 ? {} : { silentLeaders }),
           },
         }),
   }
 }
 
-const heartbeatsOf = (wired: Layer2State["wired"]) =>
+const heartbeatsOf = (watchReports: Layer2State["watchReports"]) =>
   Object.fromEntries(
-    wired
+    watchReports
       .entries()
       .map(([name, { heartbeats }]) => [name, heartbeats] as const)
       .filter(([, { responsive, unresponsive }]) => responsive.length + unresponsive.length > 0),
   )
 
 /** Returns the unreachable addresses, except those whose leader replies on another interface. */
-function unreachableAddresses(wired: Layer2State["wired"]): Readonly<Record<string, string>> {
-  const missing = [...wired].flatMap(([name, { unheard }]) => {
-    const others = [...wired].flatMap(([other, report]) => (other === name ? [] : [report.unheard.heard]))
-    return [...unheard.addresses].filter(([, node]) => !others.some((heard) => heard.has(node)))
+function unreachableAddresses(watchReports: Layer2State["watchReports"]): Readonly<Record<string, string>> {
+  const missing = [...watchReports].flatMap(([name, { reachability: silentLeaders }]) => {
+    const others = [...watchReports].flatMap(([other, report]) =>
+      other === name ? [] : [report.reachability.responsive],
+    )
+    return [...silentLeaders.addresses].filter(([, node]) => !others.some((responsive) => responsive.has(node)))
   })
   return Object.fromEntries(missing)
 }

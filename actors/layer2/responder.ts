@@ -48,7 +48,7 @@ export type Protocol = keyof typeof protocols
 export interface ResponderSetup {
   readonly environment: Environment
   readonly log: Log
-  readonly ledger: FrameCounter
+  readonly frameCounter: FrameCounter
   readonly activity: LinkActivity
   readonly resources: NodeResources
   readonly receive: PacketFilter["receive"] | undefined
@@ -154,7 +154,7 @@ export class Responder {
     if (!this.#setup.resources.trySend("announcement", this.#macText, frames.length)) return false
     for (const frame of frames) {
       const sent = this.#socket?.send(frame)
-      if (sent?.ok === true) this.#setup.ledger.add("gratuitousSent", ip)
+      if (sent?.ok === true) this.#setup.frameCounter.add("gratuitousSent", ip)
       else if (sent !== undefined) {
         const fields = { op: "gratuitousAnnounce", error: sent.error.message, ip, interface: this.#name }
         this.#setup.log.error(`failed to make gratuitous ${this.#protocol.label} announcement`, fields)
@@ -179,14 +179,14 @@ export class Responder {
     const { log } = this.#setup
     const verdict = respond(bytes, this.mac, this.answers)
     if (verdict.decision === "drop") {
-      if (!harmless.has(verdict.reason)) this.#setup.ledger.drop(verdict.reason)
+      if (!harmless.has(verdict.reason)) this.#setup.frameCounter.drop(verdict.reason)
       if (verdict.reason !== "not-match-interface") return
       const fields = { op: ignoreOp, reason: "notMatchInterface", ip: verdict.target, interface: this.#name }
       return log.debug("ignoring request", fields)
     }
     const { target: ip, senderIp, senderMac, frame } = verdict
-    this.#setup.ledger.add("requestsReceived", ip)
-    if (!this.#setup.resources.trySend("reply", this.#macText)) return this.#setup.ledger.drop("packet-limit")
+    this.#setup.frameCounter.add("requestsReceived", ip)
+    if (!this.#setup.resources.trySend("reply", this.#macText)) return this.#setup.frameCounter.drop("packet-limit")
     const fields = () => {
       const sender = { senderIP: senderIp, [senderKey]: formatMac(senderMac), responseMAC: this.#macText }
       return { interface: this.#name, ip, ...sender }
@@ -195,20 +195,20 @@ export class Responder {
     const sent = this.#socket?.send(frame)
     if (isInquiry(bytes, senderIp)) this.#recordProbe(ip, bytes, formatMac(senderMac), sent?.ok === true)
     else if (senderIp !== ip) this.#recordRequester(ip, senderIp, senderMac)
-    if (sent?.ok === true) this.#setup.ledger.add("responsesSent", ip)
+    if (sent?.ok === true) this.#setup.frameCounter.add("responsesSent", ip)
     else if (sent !== undefined) this.#logSendError({ op: replyOp, ...fields(), error: sent.error.message })
   }
 
   /** Records a probe, so that `troupe diagnose` can tell lost requests from lost replies. */
   #recordProbe(ip: Ip, frame: Uint8Array, mac: string, answered: boolean): void {
-    const { ledger, environment } = this.#setup
+    const { frameCounter, environment } = this.#setup
     const broadcast = isGroupMac(frame.subarray(0, 6))
-    ledger.addProbe({
+    frameCounter.addProbe({
       ip,
       mac,
       interface: this.#name,
       byBroadcast: Number(broadcast),
-      toThisNodeAlone: Number(!broadcast),
+      unicastToThisNode: Number(!broadcast),
       answered: Number(answered),
       atMs: environment.clock.monotonicMs(),
     })
@@ -216,8 +216,8 @@ export class Responder {
 
   /** Records a requester. `troupe diagnose` uses it as the client if `--from` is not set. */
   #recordRequester(ip: Ip, senderIp: Ip, senderMac: Uint8Array): void {
-    const { ledger, environment } = this.#setup
-    ledger.addRequester(ip, senderIp, () => ({
+    const { frameCounter, environment } = this.#setup
+    frameCounter.addRequester(ip, senderIp, () => ({
       ip: senderIp,
       mac: formatMac(senderMac),
       atMs: environment.clock.monotonicMs(),

@@ -38,7 +38,7 @@ export interface Layer2State {
   readonly watching: Set<string>
   /** The same as `macs`. The interfaces read this set, so a new link is no message to the others. */
   readonly ownMacs: Set<string>
-  readonly wire: LivenessConfig | undefined
+  readonly livenessConfig: LivenessConfig | undefined
   readonly leaving: boolean
   /** Interfaces that are switched off or have no carrier. */
   readonly down: readonly NetworkInterface[]
@@ -49,9 +49,9 @@ export interface Layer2State {
   readonly macs: readonly string[]
   readonly scannedMs: number
   readonly totals: FrameTotals
-  readonly wireTotals: LivenessCounts
+  readonly livenessTotals: LivenessCounts
   /** The last report of each interface's watch. */
-  readonly wired: ReadonlyMap<string, Pick<WatchCounted, "wire" | "unheard" | "heartbeats">>
+  readonly watchReports: ReadonlyMap<string, Pick<WatchCounted, "overrides" | "reachability" | "heartbeats">>
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2Report>[]
   readonly eventSubscriber: ActorRef<Layer2Event> | undefined

@@ -7,21 +7,21 @@ import type { Layer2Address, LivenessConfig } from "./messages.ts"
 /** Returns what the watch of one interface has to know about an address, or undefined if it ignores the address. */
 export function watchedOn(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
-  wire: LivenessConfig,
+  livenessConfig: LivenessConfig,
   ip: Ip,
   address: Layer2Address | undefined,
 ): RankedAddress | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(familyOf(ip) === "ipv4" ? arp : ndp)) return undefined
-  const { role, ahead = [], aheadIfGossipIsLate, interfacesOf } = address
+  const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
   // Without gossip, this node cannot tell a conflict from another speaker.
-  if (role === "own" && wire.gossip === undefined) return undefined
+  if (role === "own" && livenessConfig.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return {
     ip,
     role,
     ahead,
     ...(elsewhere.length > 0 && { elsewhere }),
-    ...(aheadIfGossipIsLate && { aheadIfGossipIsLate }),
+    ...(aheadWithStaleGossip && { aheadWithStaleGossip }),
   }
 }

@@ -38,16 +38,16 @@ export type WatchReports = Layer2Event | WatchCounted | InterfaceNodesReport
 /** Messages to the interface actor. */
 export type WatchOutput =
   /** Sent in reply to the `desired` message of that generation, and after each change. */
-  | { readonly kind: "wire"; readonly generation: number; readonly wire: AnswerOverrides }
-  | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly how: "burst" | "once" }
+  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: AnswerOverrides }
+  | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 export interface WatchCounted {
-  readonly kind: "wire-counted"
+  readonly kind: "liveness-counted"
   readonly name: string
   /** Since the previous message. */
   readonly counts: LivenessCounts
-  readonly wire: AnswerOverrides
-  readonly unheard: ReachabilityResult
+  readonly overrides: AnswerOverrides
+  readonly reachability: ReachabilityResult
   readonly heartbeats: HeartbeatStatus
   /** Invalid frames since the previous message, by reason. */
   readonly dropped: ReadonlyMap<string, number>
@@ -99,7 +99,7 @@ class Watch implements SegmentHost {
   readonly #events: LivenessEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
   #dropped = new Map<string, number>()
-  #nodes: MonitoredNodes = { heard: [], silent: [] }
+  #nodes: MonitoredNodes = { responsive: [], silent: [] }
   #countDueMs = Infinity
   #hasAnsweringChanged = false
   #isFlushQueued = false
@@ -129,9 +129,9 @@ class Watch implements SegmentHost {
     const hasNews = this.#hasAnsweringChanged || this.#events.length + this.#announcements.burst.length > 0
     this.#countWithin(hasNews ? countSoonMs : countIntervalMs)
     if (this.#hasAnsweringChanged) this.#publishAnswering()
-    for (const how of ["burst", "once"] as const) {
-      const ips = this.#announcements[how].splice(0)
-      if (ips.length > 0) this.#context.send(this.#config.parent, { kind: "announce", ips, how })
+    for (const mode of ["burst", "once"] as const) {
+      const ips = this.#announcements[mode].splice(0)
+      if (ips.length > 0) this.#context.send(this.#config.parent, { kind: "announce", ips, mode })
     }
     for (const event of this.#events.splice(0, eventBatchSize)) this.#log(event)
     if (this.#events.length > 0) this.#flushSoon()
@@ -141,15 +141,15 @@ class Watch implements SegmentHost {
     this.#countDueMs = Infinity
     const name = this.#current?.link.name
     if (name === undefined) return
-    const { answering: wire, unheard, heartbeats } = this.#segment
+    const { answering: overrides, reachability, heartbeats } = this.#segment
     const [counts, dropped] = [this.#segment.takeCounts(), this.#dropped]
     this.#dropped = new Map()
     this.#context.send(this.#config.reporter, {
-      kind: "wire-counted",
+      kind: "liveness-counted",
       name,
       counts,
-      wire,
-      unheard,
+      overrides,
+      reachability,
       heartbeats,
       dropped,
     })
@@ -161,7 +161,7 @@ class Watch implements SegmentHost {
     this.#timer?.cancel()
     this.#sockets?.close()
     for (const event of this.#events.splice(0)) this.#log(event)
-    this.onNodesChange({ heard: [], silent: [] })
+    this.onNodesChange({ responsive: [], silent: [] })
     this.count()
   }
 
@@ -213,8 +213,8 @@ class Watch implements SegmentHost {
     return this.#config.resources.isOnLink(ip, this.#current?.link.name ?? "")
   }
 
-  announce(ip: Ip, how: "burst" | "once"): void {
-    this.#announcements[how].push(ip)
+  announce(ip: Ip, mode: "burst" | "once"): void {
+    this.#announcements[mode].push(ip)
     this.#flushSoon()
   }
 
@@ -308,14 +308,14 @@ class Watch implements SegmentHost {
   #publishAnswering(): void {
     this.#hasAnsweringChanged = false
     const generation = this.#current?.generation ?? 0
-    this.#context.send(this.#config.parent, { kind: "wire", generation, wire: this.#segment.answering })
+    this.#context.send(this.#config.parent, { kind: "overrides", generation, overrides: this.#segment.answering })
   }
 
   #log(event: LivenessEvent): void {
     if (this.#current === undefined) return
     const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
     logLivenessEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
-    if (event.what === "paused") return
+    if (event.kind === "paused") return
     const atMs = this.#context.environment.clock.wallMs()
     this.#context.send(this.#config.reporter, { kind: "layer2-event", atMs, interface: name, mac, event })
   }

@@ -31,7 +31,7 @@ export interface NodeWatchConfig {
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
 export interface NodeProbePorts {
   /** The port of routine probes. It should be closed to other nodes, so that the probes reach no program. */
-  readonly quiet: number
+  readonly routine: number
   /** Additional ports for a suspected node: gossip and kubelet. */
   readonly others: readonly number[]
 }
@@ -55,12 +55,12 @@ interface NodeWatchState {
   readonly nodes: Map<string, NodeFacts>
   watch: NodeWatch
   /** The next round and its start time. Undefined during a round, and before the Nodes are listed. */
-  planned: { readonly questions: ProbeRound; readonly atMs: number } | undefined
+  planned: { readonly probeRound: ProbeRound; readonly atMs: number } | undefined
   /** The running round. */
-  questions: ProbeRound | undefined
+  probeRound: ProbeRound | undefined
   /** Numbers the rounds, so that a late reply does not count for a later one. */
   round: number
-  askedMs: number
+  requestedAtMs: number
   answered: Set<string>
   /** By node, the port that last replied. A firewall may drop probes to the routine port. */
   readonly portOf: Map<string, number>
@@ -84,9 +84,9 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
       nodes: new Map(),
       watch: initialNodeWatch,
       planned: undefined,
-      questions: undefined,
+      probeRound: undefined,
       round: 0,
-      askedMs: 0,
+      requestedAtMs: 0,
       answered: new Set(),
       portOf: new Map(),
     }
@@ -109,7 +109,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
         return state
       case "layer2-started":
         context.send(state.config.layer2, { kind: "subscribe-nodes", to: context.self })
-        return onLinkLiveness(state, { heard: [], silent: [] }, context)
+        return onLinkLiveness(state, { responsive: [], silent: [] }, context)
       case "monitored-nodes":
         return onLinkLiveness(state, message, context)
       case "start-round":
@@ -153,54 +153,54 @@ function onLinkLiveness(state: NodeWatchState, nodes: MonitoredNodes, context: C
   return state
 }
 
-function schedule(state: NodeWatchState, questions: ProbeRound, context: Context<Message>): void {
-  state.planned = { questions, atMs: nowMs(context) + questions.inMs }
-  context.timers.set("start-round", questions.inMs, { kind: "start-round" })
+function schedule(state: NodeWatchState, probeRound: ProbeRound, context: Context<Message>): void {
+  state.planned = { probeRound, atMs: nowMs(context) + probeRound.inMs }
+  context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
 
 /** Moves the next round forward. A running round is cancelled only for a thorough one. */
 function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: Context<Message>): void {
-  const { questions, planned } = state
+  const { probeRound, planned } = state
   const isEarlier =
-    questions === undefined
+    probeRound === undefined
       ? planned !== undefined && nowMs(context) + next.inMs < planned.atMs
-      : next.thorough && !questions.thorough
+      : next.isThorough && !probeRound.isThorough
   if (!isEarlier) return
-  state.questions = undefined
+  state.probeRound = undefined
   schedule(state, next, context)
 }
 
 function startRound(state: NodeWatchState, context: Context<Message>): void {
   // The timer may have fired just before it was reset.
   if (state.planned === undefined) return
-  state.questions = state.planned.questions
+  state.probeRound = state.planned.probeRound
   state.planned = undefined
   state.round++
   state.answered = new Set()
-  state.askedMs = nowMs(context)
+  state.requestedAtMs = nowMs(context)
   sendProbes(state, context)
   const { round } = state
-  if (state.questions.thorough) {
+  if (state.probeRound.isThorough) {
     state.config.api.checkConnection()
     context.timers.set("retry-probes", probeRetryMs, { kind: "retry-probes", round })
   }
   context.timers.set("round-timeout", nodeProbeTimeoutMs, { kind: "round-timeout", round })
 }
 
-function sendProbes({ config, nodes, questions, answered, portOf, round }: NodeWatchState, context: Context<Message>) {
-  if (questions === undefined) return
-  const { quiet, others } = config.ports
-  for (const name of questions.nodes) {
+function sendProbes({ config, nodes, probeRound, answered, portOf, round }: NodeWatchState, context: Context<Message>) {
+  if (probeRound === undefined) return
+  const { routine: quiet, others } = config.ports
+  for (const name of probeRound.nodes) {
     const node = nodes.get(name)
     if (node === undefined || answered.has(name)) continue
     const known = portOf.get(name) ?? quiet
-    const ports = questions.thorough ? [known, ...[quiet, ...others].filter((port) => port !== known)] : [known]
+    const ports = probeRound.isThorough ? [known, ...[quiet, ...others].filter((port) => port !== known)] : [known]
     for (const address of node.internalIPs)
       for (const port of ports)
         probeKernel(context.environment.network, { address, port, timeoutMs: nodeProbeTimeoutMs }, () =>
           context.send(context.self, { kind: "reply", round, node: name, port }),
         )
-    if (!questions.thorough) continue
+    if (!probeRound.isThorough) continue
     // Gossip pings the speaker, directly and through other members.
     const verify = { kind: "verify", name, timeoutMs: nodeProbeTimeoutMs - probeRetryMs } as const
     context.send(config.gossip, { ...verify, replyTo: context.self })
@@ -208,19 +208,19 @@ function sendProbes({ config, nodes, questions, answered, portOf, round }: NodeW
 }
 
 function onReply(state: NodeWatchState, round: number, node: string, context: Context<Message>): void {
-  if (round !== state.round || state.questions === undefined) return
+  if (round !== state.round || state.probeRound === undefined) return
   state.answered.add(node)
-  if (state.questions.nodes.every((name) => state.answered.has(name))) endRound(state, context)
+  if (state.probeRound.nodes.every((name) => state.answered.has(name))) endRound(state, context)
 }
 
 function endRound(state: NodeWatchState, context: Context<Message>): void {
-  const { questions, answered, askedMs, config } = state
-  if (questions === undefined) return
+  const { probeRound, answered, requestedAtMs, config } = state
+  if (probeRound === undefined) return
   context.timers.cancel("round-timeout")
   context.timers.cancel("retry-probes")
   // Later replies are ignored.
-  state.questions = undefined
-  const answers: ProbeRoundResult = { questions, answered, askedMs, nowMs: nowMs(context) }
+  state.probeRound = undefined
+  const answers: ProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: nowMs(context) }
   const { watch, next, silence } = applyProbeResults(state.watch, answers)
   state.watch = watch
   const wallMs = context.environment.clock.wallMs()

@@ -30,7 +30,7 @@ export interface PeersConfig {
   /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** Starts and stops the threads, and keeps the desired state across restarts of this actor. */
-  readonly keeper: ActorRef<ThreadDemand | PeersUpdate>
+  readonly stateHolder: ActorRef<ThreadDemand | PeersUpdate>
   readonly secrets?: SecretAccess
 }
 
@@ -152,7 +152,7 @@ function publish(
   const message: PeersUpdate = { kind: "peers-update", update }
   if (running.has("bgp")) context.send(config.bgp, message)
   context.send(config.reports, message)
-  context.send(config.keeper, message)
+  context.send(config.stateHolder, message)
 }
 
 function sendFullState({ desired }: PeersState, to: ActorRef<PeersUpdate>, context: Context<Message>): void {
@@ -162,7 +162,7 @@ function sendFullState({ desired }: PeersState, to: ActorRef<PeersUpdate>, conte
 
 function publishThreadDemand({ config, desired, watched }: PeersState, context: Context<Message>): void {
   const hasPeers = (desired.header?.length ?? 0) > 0
-  context.send(config.keeper, { kind: "bgp-needed", hasPeers, ...(watched && { bfd: watched.size > 0 }) })
+  context.send(config.stateHolder, { kind: "bgp-needed", hasPeers, ...(watched && { bfd: watched.size > 0 }) })
 }
 
 /** Sends the desired sessions to the BFD thread if they changed. */
@@ -204,7 +204,7 @@ function onThreadStarted(state: PeersState, thread: BgpThread, context: Context<
 function reportFrrError({ config, bgp }: PeersState, problem: string | undefined, context: Context<Message>): void {
   if (problem === bgp?.problem) return
   const { api, nodeName } = config
-  const report = { component: "speaker", nodeName, about: "frr" } as const
+  const report = { component: "speaker", nodeName, source: "frr" } as const
   if (problem === undefined) {
     context.log.info("FRR applied the configuration", { op: "reload" })
     api.reportConfiguration({ ...report, condition: { status: "True", reason: "Reconciled", message: "" } })

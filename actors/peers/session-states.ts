@@ -37,12 +37,13 @@ export function buildSessionStates(
     peers.map(({ name, session: { address, vrf } }) => {
       const { state = "idle", sinceMs, lastError, bfd: reportedBfd } = byName.get(name) ?? {}
       const path = watched?.get(name)
-      const seen = reportedBfd ?? (path === undefined ? undefined : bfd.find(({ key }) => key === bfdKey(path))?.state)
+      const bfdState =
+        reportedBfd ?? (path === undefined ? undefined : bfd.find(({ key }) => key === bfdKey(path))?.state)
       const status: SessionState = omitUndefined({
         peer: address,
         vrf,
         bgpStatus: bgpStatuses[state],
-        bfdStatus: seen !== undefined ? bfdStatuses[seen] : path === undefined ? "N/A" : "down",
+        bfdStatus: bfdState !== undefined ? bfdStatuses[bfdState] : path === undefined ? "N/A" : "down",
         establishedSinceMs: state === "established" ? sinceMs : undefined,
         lastError,
       })

@@ -7,22 +7,22 @@ import { routerIdOf } from "./router-id.ts"
 
 /**
  * Which component reads password Secrets.
- * - `read-here`: this speaker.
- * - `read-there`: the BGP backend, which gets the Secret's name.
- * - `only-there`: the backend, and the Secrets are not in this namespace.
+ * - `speaker`: this speaker.
+ * - `backend`: the BGP backend, which gets the Secret's name.
+ * - `backend-only`: the backend, and the Secrets are not in this namespace.
  */
-export type SecretAccess = "read-here" | "read-there" | "only-there"
+export type SecretAccess = "speaker" | "backend" | "backend-only"
 
 /** Returns the peers that select this node, with their session settings. */
 export function desiredPeers(
   { peers, labels, drained }: Pick<BgpSettings, "peers" | "labels" | "drained">,
   nodeName: string,
-  secrets: SecretAccess = "read-here",
+  secrets: SecretAccess = "speaker",
 ): PeerList {
   return (
     peers
       .filter(({ nodeSelectors }) => selectsAny(nodeSelectors, labels))
-      .map((peer) => (secrets === "read-here" ? withText(peer) : withReference(peer)))
+      .map((peer) => (secrets === "speaker" ? withText(peer) : withReference(peer)))
       // Skip a peer whose password cannot be read, so that its session never starts unauthenticated.
       .filter(({ passwordUnread }) => passwordUnread !== true)
       .map((peer) =>

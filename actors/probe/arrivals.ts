@@ -21,18 +21,18 @@ export async function readArrivals<Message>(
   context: Context<Message>,
 ): Promise<Observations["answers"]> {
   if (probeNames.length === 0) return {}
-  if (probeNames.includes("requestsHeard")) await pause(context.environment, countedWithinMs)
+  if (probeNames.includes("receivedRequests")) await pause(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
   const make = (to: ActorRef<RequestCountsReply>): Layer2Command => ({
     kind: "get-request-counts",
     addresses,
     replyTo: to,
   })
-  const asked = await context.ask<Layer2Command, RequestCountsReply>(layer2, make, answerWithinMs)
-  if (!asked.ok) return failAll(probeNames, "the layer 2 thread did not answer in time")
-  const { requests, requesters } = asked.value
+  const response = await context.ask<Layer2Command, RequestCountsReply>(layer2, make, answerWithinMs)
+  if (!response.ok) return failAll(probeNames, "the layer 2 thread did not answer in time")
+  const { requests, requesters } = response.value
   return omitUndefined({
-    requestsHeard: probeNames.includes("requestsHeard") ? succeed(requests) : undefined,
+    receivedRequests: probeNames.includes("receivedRequests") ? succeed(requests) : undefined,
     clients: probeNames.includes("clients") ? succeed(clientsAmong(requesters, members, nodes)) : undefined,
   })
 }
@@ -43,7 +43,7 @@ export function clientsAmong(
   members: ServiceDetails["members"],
   nodes: ServiceDetails["nodes"],
 ): readonly ObservedClient[] {
-  const macs = new Set([...members.values()].flatMap(({ mark }) => mark?.macs ?? []))
+  const macs = new Set([...members.values()].flatMap(({ nodeMeta }) => nodeMeta?.macs ?? []))
   const addresses = new Set<string>([
     ...[...members.values()].map(({ address }) => address),
     ...[...nodes.values()].flatMap(({ internalIPs }) => internalIPs),

@@ -37,7 +37,7 @@ export function linksOf(
   })
 }
 
-export const succeed = <Seen>(value: Seen): ProbeResult<Seen> => ({ seen: value })
+export const succeed = <Observation>(value: Observation): ProbeResult<Observation> => ({ observation: value })
 
 export const probeError = (reason: ProbeErrorReason, reasons: string): { readonly error: ProbeError } => ({
   error: { reason, reasons },
@@ -52,7 +52,7 @@ export const systemError = ({ code, message }: NetworkError): { readonly error: 
 
 /** Combines the parts of one probe. If a part could not be probed, the whole is incomplete and has that reason. */
 export function combineResults<Part>(parts: readonly ProbeResult<Part>[]): ProbeResult<readonly Part[]> {
-  const found = parts.flatMap((part) => ("seen" in part ? [part.seen] : []))
+  const found = parts.flatMap((part) => ("observation" in part ? [part.observation] : []))
   const failure = parts.find((part) => "error" in part)
   return failure ?? succeed(found)
 }

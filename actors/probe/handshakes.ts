@@ -26,7 +26,7 @@ export interface HandshakeTarget {
 }
 
 export interface HandshakeResult extends Omit<ConnectionAttempt, "outcome"> {
-  readonly outcome: ConnectionAttempt["outcome"] | "came-back"
+  readonly outcome: ConnectionAttempt["outcome"] | "looped-back"
   /** The source MAC of the response. */
   readonly mac?: string
 }
@@ -157,12 +157,12 @@ export async function probePorts(
 /** Classifies a response to a probe (RFC 9293 §3.10.7.3). Returns undefined if it belongs to another probe. */
 export function outcomeOf(sent: TcpSegment, answer: ProbeResponse): Omit<HandshakeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
-    const { by, why, flow } = answer
-    return sameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, why } } : undefined
+    const { by, reason, flow } = answer
+    return sameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined
   }
   const { segment, mac } = answer
   if (sameFlow(sent, segment) && segment.syn && segment.sequence === sent.sequence) {
-    return { outcome: "came-back", mac: formatMac(mac) }
+    return { outcome: "looped-back", mac: formatMac(mac) }
   }
   const { source, destination, sourcePort, destinationPort } = segment
   const back = { source: destination, destination: source, sourcePort: destinationPort, destinationPort: sourcePort }

@@ -6,7 +6,7 @@ import type { SessionReport } from "../session/messages.ts"
 
 /** A request to run probes for one Service. */
 export interface ProbeCommand {
-  readonly kind: "ask"
+  readonly kind: "run-probes"
   /** `namespace/name` */
   readonly service: string
   readonly probeNames: readonly ProbeName[]
@@ -22,7 +22,7 @@ export type ProbeReply =
 
 /** The probes that the observer thread runs. The others read counters of the layer 2 thread. */
 export type ObserverProbeName = Exclude<ProbeName, ArrivalProbeName>
-export type ArrivalProbeName = "requestsHeard" | "clients"
+export type ArrivalProbeName = "receivedRequests" | "clients"
 
 /** A request to the observer thread. It sends packets only to the addresses in `subject`. */
 export interface ObserverRequest {
@@ -33,7 +33,7 @@ export interface ObserverRequest {
 }
 
 export interface ObserverReply {
-  readonly kind: "seen"
+  readonly kind: "observations"
   readonly answers: Observations["answers"]
 }
 

@@ -13,14 +13,14 @@ export function addNodeNames(
       return node === undefined ? reply : { ...reply, node }
     }),
   })
-  const answerer = (seen: ProbeValues["answerers"][number]): ProbeValues["answerers"][number] => ({
-    ...seen,
-    byBroadcast: named(seen.byBroadcast),
-    ...(seen.byUnicast && { byUnicast: named(seen.byUnicast) }),
-    ...(seen.forNodeAddress && { forNodeAddress: named(seen.forNodeAddress) }),
+  const answerer = (observation: ProbeValues["answerers"][number]): ProbeValues["answerers"][number] => ({
+    ...observation,
+    byBroadcast: named(observation.byBroadcast),
+    ...(observation.byUnicast && { byUnicast: named(observation.byUnicast) }),
+    ...(observation.forNodeAddress && { forNodeAddress: named(observation.forNodeAddress) }),
   })
   return {
     ...answers,
-    ...(answerers && "seen" in answerers && { answerers: { seen: answerers.seen.map(answerer) } }),
+    ...(answerers && "observation" in answerers && { answerers: { observation: answerers.observation.map(answerer) } }),
   }
 }

@@ -48,7 +48,9 @@ export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest
   },
   receive(state, message, context) {
     // Requests run concurrently.
-    void runProbes(state, message, context).then((answers) => context.send(message.replyTo, { kind: "seen", answers }))
+    void runProbes(state, message, context).then((answers) =>
+      context.send(message.replyTo, { kind: "observations", answers }),
+    )
     return state
   },
 }

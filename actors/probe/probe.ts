@@ -28,7 +28,10 @@ interface ProbeState {
   readonly observer: ActorRef<ObserverRequest> | undefined
 }
 
-type About = Omit<ServiceDetails, "known"> & { readonly known: ProbedService; readonly targets: ProbeTargets }
+type KnownServiceDetails = Omit<ServiceDetails, "known"> & {
+  readonly known: ProbedService
+  readonly targets: ProbeTargets
+}
 
 /** The thread uses about 14 MB, so it stops when it is idle. */
 const idleTimeoutMs = 60_000
@@ -74,7 +77,7 @@ async function handleRequest(
   const { announcer, nodeName } = state.config
   const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
   const make = (to: ActorRef<ServiceDetails>): AnnouncerCommand => ({
-    kind: "about-service",
+    kind: "get-service-details",
     key: service,
     replyTo: to,
   })
@@ -85,26 +88,26 @@ async function handleRequest(
     reply.ok && known !== undefined
       ? await runProbes(state, probeNames, { ...reply.value, known, targets }, context)
       : failAll(probeNames, "the announcer of this speaker does not answer")
-  const tookMs = Math.round(clock.monotonicMs() - fromMs)
-  context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, tookMs, answers } })
+  const durationMs = Math.round(clock.monotonicMs() - fromMs)
+  context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }
 
-const isOfArrivals = (name: ProbeName): name is ArrivalProbeName => name === "requestsHeard" || name === "clients"
+const isOfArrivals = (name: ProbeName): name is ArrivalProbeName => name === "receivedRequests" || name === "clients"
 
 async function runProbes(
   { config, observer }: ProbeState,
   probeNames: readonly ProbeName[],
-  about: About,
+  details: KnownServiceDetails,
   context: Context<Message>,
 ): Promise<Observations["answers"]> {
   const others = probeNames.filter((name): name is ObserverProbeName => !isOfArrivals(name))
   const [observed, arrived] = await Promise.all([
-    observer && others.length > 0 ? observe(config, observer, others, about, context) : undefined,
-    readArrivals(config.layer2, probeNames.filter(isOfArrivals), about, context),
+    observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
+    readArrivals(config.layer2, probeNames.filter(isOfArrivals), details, context),
   ])
   const answers = { ...observed, ...arrived }
   const nodes = new Map(
-    [...about.members.values()].flatMap(({ name, mark }) => mark?.macs.map((mac) => [mac, name]) ?? []),
+    [...details.members.values()].flatMap(({ name, nodeMeta }) => nodeMeta?.macs.map((mac) => [mac, name]) ?? []),
   )
   return addNodeNames(answers, (mac) => nodes.get(mac))
 }
@@ -113,13 +116,13 @@ async function observe(
   { peers, nodeName }: ProbeConfig,
   observer: ActorRef<ObserverRequest>,
   probeNames: readonly ObserverProbeName[],
-  about: About,
+  details: KnownServiceDetails,
   context: Context<Message>,
 ): Promise<Observations["answers"]> {
   const status = (to: ActorRef<PeersStatus>): PeersCommand => ({ kind: "status", replyTo: to })
   const peersReply = await context.ask<PeersCommand, PeersStatus>(peers, status, queryTimeoutMs)
   if (!peersReply.ok) return failAll(probeNames, "the state of the BGP sessions is not available")
-  const subject = subjectOf(about.known, about, peersReply.value.sessions, nodeName, about.targets)
+  const subject = subjectOf(details.known, details, peersReply.value.sessions, nodeName, details.targets)
   const make = (to: ActorRef<ObserverReply>): ObserverRequest => ({ kind: "observe", probeNames, subject, replyTo: to })
   const reply = await context.ask<ObserverRequest, ObserverReply>(observer, make, probeTimeoutMs)
   return reply.ok ? reply.value.answers : failAll(probeNames, "the probe timed out")

@@ -25,11 +25,11 @@ export function pathTo(
   // A link-local peer cannot be found by a route lookup.
   const named = links.find(({ name }) => name === transport.interface)
   if (named !== undefined) return succeed({ link: named, peer })
-  const way = host.reach(peer, transport.vrf)
-  if (!way.ok && /^E(NET|HOST)UNREACH$/.test(way.error.code)) return probeError("no-route", way.error.message)
-  if (!way.ok) return systemError(way.error)
-  const link = links.find(({ index }) => index === way.value.interfaceIndex)
-  const gateway = way.value.gateway === undefined ? undefined : parseIp(way.value.gateway)
+  const path = host.reach(peer, transport.vrf)
+  if (!path.ok && /^E(NET|HOST)UNREACH$/.test(path.error.code)) return probeError("no-route", path.error.message)
+  if (!path.ok) return systemError(path.error)
+  const link = links.find(({ index }) => index === path.value.interfaceIndex)
+  const gateway = path.value.gateway === undefined ? undefined : parseIp(path.value.gateway)
   if (link === undefined) return probeError("failed", "the interface to the peer no longer exists")
   return succeed(omitUndefined({ link, peer, gateway }))
 }

@@ -17,11 +17,11 @@ export function linksFor(
   leader: AnnouncingNode | undefined,
 ): readonly ProbeLink[] {
   const family = familyOf(address)
-  const able = links.filter(
+  const eligible = links.filter(
     (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),
   )
-  const named = able.filter(({ name }) => leader?.interfaces?.includes(name) ?? true)
-  const inSubnet = [...named, ...able].find((link) => ownAddress(link, address) !== undefined)
+  const named = eligible.filter(({ name }) => leader?.interfaces?.includes(name) ?? true)
+  const inSubnet = [...named, ...eligible].find((link) => ownAddress(link, address) !== undefined)
   if (inSubnet !== undefined) return [inSubnet]
   if (leader === undefined) return []
   const shared = named.filter((link) => leaderOn(link, family, leader) !== undefined)

@@ -47,5 +47,11 @@ function leaderOf(
   const member = members.get(node)
   const own = nodes.get(node)?.internalIPs ?? []
   const addresses = [...new Set([...(member === undefined ? [] : [member.address]), ...own])]
-  return omitUndefined({ node, isThisNode: node === nodeName, addresses, macs: member?.mark?.macs ?? [], interfaces })
+  return omitUndefined({
+    node,
+    isThisNode: node === nodeName,
+    addresses,
+    macs: member?.nodeMeta?.macs ?? [],
+    interfaces,
+  })
 }

@@ -16,7 +16,7 @@ export function toAddressEvent(
   node: string,
   handOverReason?: string,
 ): AddressEvent | undefined {
-  switch (event.what) {
+  switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause } = event
       const message = `node "${node}" answers for ${ip} on ${name} in place of "${from}": ${describeCause(cause)}`

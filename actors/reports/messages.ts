@@ -38,7 +38,7 @@ export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"
   readonly bgp?: {
     readonly routes: readonly { readonly prefix: string }[]
     /** The number of nodes that advertise the Service by BGP. Absent if a node also answers ARP or NDP for it. */
-    readonly aloneOn?: number
+    readonly bgpOnlyNodeCount?: number
   }
 }
 
@@ -46,11 +46,11 @@ export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"
 export interface NetworkState {
   readonly kind: "neighbours"
   /** The members that are not dead in gossip. */
-  readonly living: ReadonlySet<string>
+  readonly liveMembers: ReadonlySet<string>
   /** The addresses that this node leads according to gossip, and has yielded. */
   readonly yielded: readonly string[]
   /** The addresses whose probes get no reply, each with its leader. */
-  readonly unheard: ReadonlyMap<string, string>
+  readonly silentLeaders: ReadonlyMap<string, string>
   /**
    * The requests and replies per address since the layer 2 thread started. The announcer updates these records in
    * place.

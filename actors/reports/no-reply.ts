@@ -6,13 +6,13 @@ import type { ReportedService, NetworkState } from "./messages.ts"
 /** Returns a finding for each Service whose leader does not reply to probes. */
 export const noReplyFindings = (
   services: ReadonlyMap<ServiceKey, ReportedService>,
-  { unheard }: Pick<NetworkState, "unheard">,
+  { silentLeaders }: Pick<NetworkState, "silentLeaders">,
 ): readonly ServiceFinding[] =>
-  unheard.size === 0
+  silentLeaders.size === 0
     ? []
     : [...services].flatMap(([service, { uid, ips }]) => {
-        const ip = ips.find((each) => unheard.has(each))
-        const leader = ip === undefined ? undefined : unheard.get(ip)
+        const ip = ips.find((each) => silentLeaders.has(each))
+        const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []
         return [{ service, uid, reason: "NoReply", message: firstLine(service, repliesLost(ip, leader, false)) }]
       })

@@ -45,9 +45,9 @@ interface ReportsState {
 
 const initialNetworkState: NetworkState = {
   kind: "neighbours",
-  living: new Set(),
+  liveMembers: new Set(),
   yielded: [],
-  unheard: new Map(),
+  silentLeaders: new Map(),
   counters: { requests: {}, replies: {} },
   macs: [],
   conflicts: [],
@@ -183,8 +183,8 @@ const keyOf = ({ ip, node, ownEpoch }: WitnessConflict): string => `${ip} ${node
 function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, message }: AddressEvent): void {
   for (const key of statuses.servicesOn(ip)) {
     const uid = statuses.services?.get(key)?.uid ?? ""
-    const about = { key, uid, component: "metallb-speaker", gatherOn: config.nodeName }
-    config.api.recordEvent({ ...about, type, reason, message })
+    const target = { key, uid, component: "metallb-speaker", gatherOn: config.nodeName }
+    config.api.recordEvent({ ...target, type, reason, message })
   }
 }
 
@@ -192,10 +192,10 @@ function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, mes
 function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsState {
   if (state.isCheckScheduled) return state
   const { splits, reported, neighbours, withoutSession, unreachable: ours, startedMs, checkedMs } = state
-  const { yielded, unheard, conflicts } = neighbours
+  const { yielded, silentLeaders, conflicts } = neighbours
   const contested = conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined)
-  const seen = [splits.size, yielded.length, unheard.size, ours.size, contested.length, withoutSession.length]
-  if (reported.findings.length === 0 && seen.every((count) => count === 0)) return state
+  const sizes = [splits.size, yielded.length, silentLeaders.size, ours.size, contested.length, withoutSession.length]
+  if (reported.findings.length === 0 && sizes.every((count) => count === 0)) return state
   const nowMs = context.environment.clock.monotonicMs()
   const dueMs = Math.max(nowMs + checkDelayMs, checkedMs + checkIntervalMs, startedMs + firstCheckMs)
   context.timers.set("check", dueMs - nowMs, { kind: "check" })

@@ -50,7 +50,7 @@ export function sessionFindings(
   if (missingSinceMs.size === 0) return []
   return [...services].flatMap(([service, known]): readonly ServiceFinding[] => {
     const { uid, ips, bgp, conditions } = known
-    if (bgp?.aloneOn === undefined) return []
+    if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = peersOf(known)
     const present = conditions?.[reachable.type]
     // If the Service already has the condition, the delay has passed on another speaker, so report at once.
@@ -64,6 +64,6 @@ export function sessionFindings(
     const { name: peer, session } = first
     const report = reports.find(({ name }) => name === peer) ?? session
     const message = firstLine(service, noSession(ips, { ...report, peer }))
-    return [{ service, uid, reason: "NoSession", message, nodes: bgp.aloneOn }]
+    return [{ service, uid, reason: "NoSession", message, nodes: bgp.bgpOnlyNodeCount }]
   })
 }

@@ -19,19 +19,19 @@ const keyOf = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "n
 export function recordSplitBrain(
   known: SplitBrains,
   { event, interface: name, mac: ownMac }: Layer2Event,
-  { living }: NetworkState,
+  { liveMembers }: NetworkState,
   self: string,
   nowMs: number,
 ): SplitBrains {
-  if (event.what === "split-brain") {
+  if (event.kind === "split-brain") {
     const { ip, node, mac } = event
     const message = describeGossipSplit(self, { ip, node, mac, interface: name, ownMac })
-    return addSplits(known, [{ ip, node, reason: "GossipSplit", message, seenMs: nowMs }])
+    return addSplits(known, [{ ip, node, reason: "GossipSplit", message, lastSeenMs: nowMs }])
   }
-  if (event.what !== "contested" && event.what !== "yielded") return known
-  const node = event.what === "contested" ? event.by : event.to
+  if (event.kind !== "contested" && event.kind !== "yielded") return known
+  const node = event.kind === "contested" ? event.by : event.to
   const before = known.get(keyOf({ reason: "GossipSplit", ip: event.ip, node }))
-  return before === undefined || living.has(node) ? known : addSplits(known, [{ ...before, seenMs: nowMs }])
+  return before === undefined || liveMembers.has(node) ? known : addSplits(known, [{ ...before, lastSeenMs: nowMs }])
 }
 
 function addSplits(known: SplitBrains, more: readonly SplitBrainRecord[]): SplitBrains {
@@ -46,23 +46,27 @@ function addSplits(known: SplitBrains, more: readonly SplitBrainRecord[]): Split
 /** Renews the split brains that persist, and drops the expired ones. */
 export function renewSplitBrains(
   before: SplitBrains,
-  { conflicts, macs, yielded, living }: NetworkState,
+  { conflicts, macs, yielded, liveMembers }: NetworkState,
   self: string,
   nowMs: number,
 ): SplitBrains {
   const byWitness = conflicts.flatMap((conflict): readonly SplitBrainRecord[] => {
     if (conflict.ownEpoch === undefined) return []
     const { ip, node } = conflict
-    return [{ ip, node, reason: "BothAnnounce", message: describeWitnessConflict(self, macs, conflict), seenMs: nowMs }]
+    return [
+      { ip, node, reason: "BothAnnounce", message: describeWitnessConflict(self, macs, conflict), lastSeenMs: nowMs },
+    ]
   })
   const left = new Set(yielded)
   const lasting = [...before.values()].flatMap((split) =>
-    split.reason === "GossipSplit" && left.has(split.ip) && !living.has(split.node)
-      ? [{ ...split, seenMs: nowMs }]
+    split.reason === "GossipSplit" && left.has(split.ip) && !liveMembers.has(split.node)
+      ? [{ ...split, lastSeenMs: nowMs }]
       : [],
   )
   return new Map(
-    [...addSplits(before, [...byWitness, ...lasting])].filter(([, { seenMs }]) => nowMs - seenMs < expiryMs),
+    [...addSplits(before, [...byWitness, ...lasting])].filter(
+      ([, { lastSeenMs: seenMs }]) => nowMs - seenMs < expiryMs,
+    ),
   )
 }
 

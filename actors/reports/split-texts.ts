@@ -7,7 +7,7 @@ export interface SplitBrainRecord extends Pick<ServiceFinding, "reason" | "messa
   /** The other node. */
   readonly node: string
   /** The time of the last evidence. */
-  readonly seenMs: number
+  readonly lastSeenMs: number
 }
 
 interface ObservedClaim {

@@ -31,7 +31,7 @@ export interface AdjRibOut {
   readonly refused: readonly RefusedRoute[]
   readonly wanted: number
   /** The routes that the peer will have after `pending` is sent. */
-  readonly aimed?: RibBaseline
+  readonly baseline?: RibBaseline
   readonly whole?: RibBaseline
 }
 
@@ -39,7 +39,7 @@ export interface UpdateBatchResult {
   readonly ribOut: AdjRibOut
   readonly updatesSent: number
   /** UPDATEs remain for another batch. */
-  readonly again: boolean
+  readonly hasMore: boolean
 }
 
 /** Batch size, about 250 KB. Other sessions of the thread run between batches. */
@@ -59,11 +59,11 @@ export const createAdjRibOut = (context: RouteContext, endOfRibDue: readonly Fam
 
 /** Sets the desired routes, and recomputes the pending UPDATEs from the routes already sent. */
 export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[]): AdjRibOut {
-  const { whole: before, aimed: _, ...rest } = ribOut
+  const { whole: before, baseline: _, ...rest } = ribOut
   const { context, sent } = rest
   const diff = diffRibOut(routes, sent, context, before)
   const { refused, wanted, whole } = diff
-  const aimed = whole === undefined ? {} : { aimed: whole }
+  const aimed = whole === undefined ? {} : { baseline: whole }
   return { ...rest, ...aimed, pending: buildUpdates(diff, context), refused, wanted }
 }
 
@@ -89,7 +89,7 @@ export function markForRefresh(
 /** Sends one batch of pending UPDATEs. Stops early if the socket's buffer is full. */
 export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): UpdateBatchResult {
   const { pending, sent, endOfRibDue, refreshEndDue } = ribOut
-  if (pending === undefined || ribOut.blocked) return { ribOut, updatesSent: 0, again: false }
+  if (pending === undefined || ribOut.blocked) return { ribOut, updatesSent: 0, hasMore: false }
   let updatesSent = 0
   while (updatesSent < updatesPerBatch) {
     const next = pending.next()
@@ -98,9 +98,9 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
       for (const family of refreshEndDue) {
         connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.end })
       }
-      const whole = ribOut.aimed === undefined ? {} : { whole: ribOut.aimed }
+      const whole = ribOut.baseline === undefined ? {} : { whole: ribOut.baseline }
       const done: AdjRibOut = { ...ribOut, ...whole, pending: undefined, endOfRibDue: [], refreshEndDue: [] }
-      return { ribOut: done, updatesSent: updatesSent + endOfRibDue.length, again: false }
+      return { ribOut: done, updatesSent: updatesSent + endOfRibDue.length, hasMore: false }
     }
     const taken = connection.write(next.value.bytes)
     updatesSent++
@@ -108,7 +108,7 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
       if (next.value.key === undefined) sent.delete(text)
       else sent.set(text, next.value.key)
     }
-    if (!taken) return { ribOut: { ...ribOut, blocked: true }, updatesSent, again: false }
+    if (!taken) return { ribOut: { ...ribOut, blocked: true }, updatesSent, hasMore: false }
   }
-  return { ribOut, updatesSent, again: true }
+  return { ribOut, updatesSent, hasMore: true }
 }

@@ -43,7 +43,7 @@ function advertise(state: AdvertiserState, context: Context<AdvertiseMessage>): 
   const { network, random } = context.environment
   const outcome = network.sendToAllNodes?.(device, encodeRouterAdvertisement())
   if (outcome === undefined) return state
-  const again = (delayMs: number): void => context.timers.set("again", delayMs, { kind: "advertise" })
+  const again = (delayMs: number): void => context.timers.set("retry", delayMs, { kind: "advertise" })
   if (!outcome.ok) {
     const error = describeNetworkError(outcome.error)
     if (error !== state.error) {

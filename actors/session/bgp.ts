@@ -36,7 +36,7 @@ type Message =
   | { readonly kind: "peer-started"; readonly name: string }
   | { readonly kind: "peer-exited"; readonly name: string; readonly exit: Exit }
   | { readonly kind: "report-due" }
-  | { readonly kind: "subscriber-gone"; readonly subscriber: ActorRef<BgpReport> }
+  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BgpReport> }
 
 interface PeerEntry {
   readonly ref: ActorRef<PeerMessage>
@@ -148,7 +148,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
         return onExited(state, message.name, message.exit, context)
       case "report-due":
         return publish(state, context)
-      case "subscriber-gone":
+      case "subscriber-exited":
         return { ...state, subscribers: state.subscribers.filter((one) => !sameRef(one, message.subscriber)) }
     }
   },
@@ -257,7 +257,7 @@ function onExited(state: BgpState, name: string, exit: Exit, context: BgpContext
   const peers = new Map(state.peers).set(name, { ...known, alive: false, crashReason })
   const next = syncKernelRoutes({ ...state, peers }, context)
   if (entry.report === undefined) return next
-  const { lastError: _, agreed: _agreed, ...report } = entry.report
+  const { lastError: _, negotiated: _negotiated, ...report } = entry.report
   const { local: _local, ...transport } = report.transport
   const sinceMs = context.environment.clock.wallMs()
   return onSessionReport(next, { ...report, state: "idle", sinceMs, prefixesSent: 0, transport }, context)
@@ -288,7 +288,9 @@ function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down
  * one.
  */
 const shouldRetainRoutes = ({ desired, report }: PeerEntry): boolean =>
-  desired.session.gracefulRestart !== undefined && desired.drained !== true && report?.agreed?.gracefulRestart !== false
+  desired.session.gracefulRestart !== undefined &&
+  desired.drained !== true &&
+  report?.negotiated?.gracefulRestart !== false
 
 function replyIfShutDown(state: BgpState, context: BgpContext): BgpState {
   if (state.shutdown === undefined || state.peers.size > 0) return state
@@ -298,7 +300,7 @@ function replyIfShutDown(state: BgpState, context: BgpContext): BgpState {
 
 function subscribe(state: BgpState, subscriber: ActorRef<BgpReport>, context: BgpContext): BgpState {
   const others = state.subscribers.filter((one) => !sameRef(one, subscriber))
-  context.watch(subscriber, () => ({ kind: "subscriber-gone", subscriber }))
+  context.watch(subscriber, () => ({ kind: "subscriber-exited", subscriber }))
   context.send(subscriber, reportOf(state))
   return { ...state, subscribers: [...others, subscriber].slice(-subscriberLimit) }
 }

@@ -63,9 +63,9 @@ function adopt(state: PeerState, session: Session, incoming: InboundConnection, 
   if (session.state === "active") {
     return dispatchEvent({ ...withConnection(state, id, connection), connection: id, byPeer: true }, opened, context)
   }
-  const alone = second === undefined ? state : dropSecond(state, context)
+  const withoutSecond = second === undefined ? state : dropSecond(state, context)
   const next = {
-    ...withConnection(alone, id, connection),
+    ...withConnection(withoutSecond, id, connection),
     second: createSecondSession(session.config, session.known, id),
   }
   return dispatchSecondEvent(next, opened, context)

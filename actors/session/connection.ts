@@ -42,7 +42,7 @@ export interface ConnectionHandlers {
   /** Called when the buffer has space again after `write` returned false. */
   drained(): void
   /** Called once when the connection is gone, also after `finish`. */
-  gone(): void
+  onClosed(): void
 }
 
 /** Reading pauses at this many unacknowledged chunks. A chunk has at most 64 KiB. */
@@ -133,9 +133,9 @@ function createConnection(
         const bare = event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
         const again = bare && events.at(-1)?.kind === event.kind
         if (!again) events.push(event)
-        if (event.kind === "fault") return last(events)
+        if (event.kind === "protocol-error") return last(events)
       }
-      if (frames.fault !== undefined) return last([...events, { kind: "fault", fault: frames.fault }])
+      if (frames.error !== undefined) return last([...events, { kind: "protocol-error", error: frames.error }])
       if (events.length === 0) return
       pendingChunks++
       if (pendingChunks === maxPendingChunks) tcp.pause?.()
@@ -150,7 +150,7 @@ function createConnection(
       stopSendHold()
       stopLinger()
       if (!ignoresInput) last([omitUndefined({ kind: "tcp-closed", error: error && explain(error, open) })])
-      on.gone()
+      on.onClosed()
     },
   })
 
@@ -198,7 +198,7 @@ function createConnection(
   function eventOf(bytes: Uint8Array): Event {
     counters.received.count(bytes)
     const message = decode(bytes, { fourOctet })
-    if (!message.ok) return { kind: "fault", fault: message.error }
+    if (!message.ok) return { kind: "protocol-error", error: message.error }
     if (message.value.kind === "open") fourOctet = speaksFourOctetAs(message.value)
     if (keepUpdates && message.value.kind === "update") return { kind: "update", update: message.value }
     return asEvent(message.value)

@@ -103,7 +103,7 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
 }
 
 function read(state: KernelRoutesState, { environment, log }: KernelContext): void {
-  const ours = environment.routing?.ours()
+  const ours = environment.routing?.listOwned()
   if (ours === undefined) return
   if (!ours.ok) return recordError(state, ours.error.message, log)
   const { routes, rules } = ours.value

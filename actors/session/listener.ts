@@ -46,7 +46,7 @@ export type ListenerMessage =
       readonly secure: (minimumTtl: number) => string | undefined
     }
   | { readonly kind: "failed"; readonly error: string }
-  | { readonly kind: "again" }
+  | { readonly kind: "retry" }
   | { readonly kind: "check-device" }
 
 interface ListenerState {
@@ -95,7 +95,7 @@ export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage
         return report(onAccept(state, message, context), context)
       case "failed":
         return report(state.listener === undefined ? state : { ...state, error: message.error }, context)
-      case "again":
+      case "retry":
         return reopen(state, context)
       case "check-device":
         return state.listener === undefined || deviceIndexOf(state, context) === state.deviceIndex
@@ -147,7 +147,7 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
   const error = describeNetworkError(opened.error)
   if (error !== state.error)
     context.log.error("cannot listen for BGP peers", { op: "listen", ...logFields(state), error })
-  context.timers.set("again", retryMs, { kind: "again" })
+  context.timers.set("retry", retryMs, { kind: "retry" })
   return { ...rest, error }
 }
 

@@ -13,16 +13,16 @@ const keys = ({ session }: DesiredPeer): Record<string, unknown> => ({
 })
 
 export function logStateChange(log: Log, peer: DesiredPeer, change: Extract<Effect, { kind: "state-changed" }>): void {
-  const { from, to, why } = change
+  const { from, to, reason } = change
   if (to === "established") return log.info("BGP session established", { event: "sessionUp", ...keys(peer) })
-  if (why === undefined) return
-  if (why.kind === "notification-received") {
-    const error = describeNotification(why.notification)
+  if (reason === undefined) return
+  if (reason.kind === "notification-received") {
+    const error = describeNotification(reason.notification)
     log.error("peer sent notification, closing session", { event: "peerNotification", ...keys(peer), error })
   }
-  const error = describeDownReason(why)
+  const error = describeDownReason(reason)
   if (from === "established") log.warn("BGP session down", { event: "sessionDown", ...keys(peer), error })
-  else if (why.kind !== "stopped" && why.kind !== "restarting")
+  else if (reason.kind !== "stopped" && reason.kind !== "restarting")
     log.error("failed to connect to peer", { op: "connect", ...keys(peer), error })
 }
 

@@ -142,7 +142,7 @@ export interface SessionReport {
   readonly passwordChangedMs?: number
   /** Human-readable reason for the last failure. */
   readonly lastError?: string
-  readonly prefixesWanted: number
+  readonly prefixesDesired: number
   readonly prefixesSent: number
   readonly updatesSent: number
   /** Message counts since the peer actor started. Absent if the FRR backend does not provide them. */
@@ -154,7 +154,7 @@ export interface SessionReport {
   readonly offered?: readonly CapabilityReport[]
   readonly received?: readonly CapabilityReport[]
   /** Negotiated parameters. Present while the session is established. */
-  readonly agreed?: NegotiatedReport
+  readonly negotiated?: NegotiatedReport
   readonly transport: TransportReport
   /** Present if route import is configured. */
   readonly imported?: ImportReport

@@ -27,5 +27,5 @@ const tryNow: Event = { kind: "retry-timer" }
 function bfdDownEvent({ negotiated }: Session): Event {
   const plain = notification(errorCode.cease, ceaseSubcode.bfdDown)
   const { code, subcode, data } = negotiated?.gracefulRestart?.notifications === true ? hardReset(plain) : plain
-  return { kind: "fault", fault: { code, subcode, data, reasons: "BFD lost the path to the peer" } }
+  return { kind: "protocol-error", error: { code, subcode, data, reasons: "BFD lost the path to the peer" } }
 }

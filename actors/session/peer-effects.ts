@@ -79,7 +79,7 @@ export const connectionOptionsOf = ({ counters, desired }: PeerState) => ({
 export const connectionHandlersFor = (id: number, context: PeerContext): ConnectionHandlers => ({
   events: (events) => context.send(context.self, { kind: "received", connection: id, events }),
   drained: () => context.send(context.self, { kind: "drained", connection: id }),
-  gone: () => context.send(context.self, { kind: "gone", connection: id }),
+  onClosed: () => context.send(context.self, { kind: "gone", connection: id }),
 })
 
 export const withConnection = (state: PeerState, id: number, connection: BgpConnection): PeerState => ({
@@ -99,8 +99,8 @@ function onStateChanged(
   const downs = state.downs + Number(effect.from === "established")
   const lost = effect.from === "established" ? { lostMs: sinceMs } : {}
   const next = withLastError(
-    { ...state, sinceMs, ups, downs, ...lost, ...notificationIn(effect.why, sinceMs) },
-    effect.why,
+    { ...state, sinceMs, ups, downs, ...lost, ...notificationIn(effect.reason, sinceMs) },
+    effect.reason,
   )
   if (effect.to === "established") return establish(next, context)
   if (effect.from !== "established") return next
@@ -113,10 +113,11 @@ function onStateChanged(
 }
 
 /** Records the last error. It also names an earlier NOTIFICATION, because many routers refuse connections for a while after one. */
-function withLastError(state: PeerState, why: SessionDownReason | undefined): PeerState {
-  if (why === undefined) return state
-  const text = describeDownReason(why)
-  if (why.kind !== "connect-failed" && why.kind !== "connection-lost") return { ...state, lastError: text, cause: text }
+function withLastError(state: PeerState, reason: SessionDownReason | undefined): PeerState {
+  if (reason === undefined) return state
+  const text = describeDownReason(reason)
+  if (reason.kind !== "connect-failed" && reason.kind !== "connection-lost")
+    return { ...state, lastError: text, cause: text }
   return { ...state, lastError: state.cause === undefined ? text : `${text}; before that: ${state.cause}` }
 }
 
@@ -194,7 +195,7 @@ export function advertiseRoutes(state: PeerState, context: PeerContext): PeerSta
 export function flushUpdates(state: PeerState, context: PeerContext): PeerState {
   const connection = connectionOf(state)
   if (state.ribOut === undefined || connection === undefined) return state
-  const { ribOut, updatesSent, again } = sendUpdateBatch(state.ribOut, connection)
-  if (again) context.timers.set("pump", 0, { kind: "pump" })
+  const { ribOut, updatesSent, hasMore } = sendUpdateBatch(state.ribOut, connection)
+  if (hasMore) context.timers.set("pump", 0, { kind: "pump" })
   return { ...state, ribOut, updatesSent: state.updatesSent + updatesSent }
 }

@@ -58,14 +58,14 @@ export function buildSessionReport({ name, desired, ribOut, session, counters, .
     passwordChangedMs: input.passwordChangedMs,
     lastError: input.lastError,
     // Before the first advertisement, a prefix is counted once for each group that contains it.
-    prefixesWanted: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
+    prefixesDesired: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: input.updatesSent,
     messages: { sent: counters.sent.counts, received: counters.received.counts },
     ups: input.ups,
     downs: input.downs,
     ...input.opens,
-    ...agreedIn(session),
+    ...buildNegotiatedReport(session),
     transport: transportOf(desired.session, input.local, input.remote),
     ...importedIn(desired.session, input.importing, input.rejected),
     lastNotification: input.lastNotification,
@@ -102,12 +102,12 @@ function transportOf(
   })
 }
 
-function agreedIn(session: Session | undefined): Pick<SessionReport, "agreed"> {
+function buildNegotiatedReport(session: Session | undefined): Pick<SessionReport, "negotiated"> {
   if (session?.state !== "established" || session.negotiated === undefined) return {}
   const { peerASN, peerIdentifier, holdSeconds, families, fourOctet, ...rest } = session.negotiated
   const { extendedMessage, extendedNextHop, routeRefresh, gracefulRestart } = rest
   return {
-    agreed: omitUndefined({
+    negotiated: omitUndefined({
       peerASN,
       peerRouterId: peerIdentifier,
       holdSeconds,
@@ -125,11 +125,11 @@ function agreedIn(session: Session | undefined): Pick<SessionReport, "agreed"> {
 
 /** Returns the NOTIFICATION that caused a change of state, if any. */
 export function notificationIn(
-  why: SessionDownReason | undefined,
+  reason: SessionDownReason | undefined,
   atMs: number,
 ): Pick<SessionReport, "lastNotification"> {
-  if (why === undefined || !("notification" in why)) return {}
-  const { code, subcode } = why.notification
-  const direction = why.kind === "notification-received" ? "received" : "sent"
-  return { lastNotification: { direction, code, subcode, text: describeNotification(why.notification), atMs } }
+  if (reason === undefined || !("notification" in reason)) return {}
+  const { code, subcode } = reason.notification
+  const direction = reason.kind === "notification-received" ? "received" : "sent"
+  return { lastNotification: { direction, code, subcode, text: describeNotification(reason.notification), atMs } }
 }

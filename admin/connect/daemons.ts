@@ -91,12 +91,12 @@ async function clusterDaemons(
   cluster: Cluster,
   { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonOptions,
 ): Promise<FoundDaemons> {
-  const where = `namespace ${namespace} of ${cluster.context || cluster.server}`
+  const location = `namespace ${namespace} of ${cluster.context || cluster.server}`
   const listed = await listCollection(cluster, pods(namespace, ""))
-  if ("failure" in listed) throw new UserError(`cannot list the Pods of ${where}: ${listed.failure}`)
+  if ("failure" in listed) throw new UserError(`cannot list the Pods of ${location}: ${listed.failure}`)
   const all = selectDaemonPods(listed.objects)
   if (all.length === 0)
-    throw new UserError(`No controller or speaker found in ${where}. Use --troupe-namespace for another namespace.`)
+    throw new UserError(`No controller or speaker found in ${location}. Use --troupe-namespace for another namespace.`)
   const token = debugTokenSource(cluster, namespace)
   const daemonOf = (pod: DaemonPod): Daemon => ({
     name: nameOf(pod),
@@ -114,7 +114,7 @@ async function clusterDaemons(
   const wanted = filterByNode(
     node,
     all.map((pod) => ({ ...pod, name: nameOf(pod), pod })),
-    where,
+    location,
   )
   const missing = wanted.filter(({ running }) => !running)
   return {
@@ -152,7 +152,7 @@ const byName = (a: Daemon, b: Daemon): number => (a.name < b.name ? -1 : 1)
 function filterByNode<T extends Pick<Daemon, "name" | "component">>(
   node: string | undefined,
   all: readonly T[],
-  where: string,
+  location: string,
 ): readonly T[] {
   if (node === undefined) return all
   const speakers = all.filter(({ component }) => component === "speaker")
@@ -160,7 +160,7 @@ function filterByNode<T extends Pick<Daemon, "name" | "component">>(
   if (found.length > 0) return found
   const names = speakers.map(({ name }) => name).sort()
   const some = names.length > 10 ? `${names.slice(0, 10).join(", ")} and ${names.length - 10} more` : names.join(", ")
-  throw new UserError(`No speaker found on node ${node} in ${where}. Available: ${some || "none"}.`)
+  throw new UserError(`No speaker found on node ${node} in ${location}. Available: ${some || "none"}.`)
 }
 
 const socketEnding = ".debug.sock"

@@ -85,10 +85,10 @@ export async function killActor(at: DebugEndpoint, path: string): Promise<void> 
  */
 export async function requestDrain(
   at: DebugEndpoint,
-  what: "status" | "drain" | "undo",
+  operation: "status" | "drain" | "undo",
   force: boolean,
 ): Promise<DrainStatus> {
-  const method = { status: "GET", drain: "POST", undo: "DELETE" }[what]
+  const method = { status: "GET", drain: "POST", undo: "DELETE" }[operation]
   return JSON.parse(await sendRequest(at, method, `/debug/drain${force ? "?force=true" : ""}`)) as DrainStatus
 }
 
@@ -99,11 +99,11 @@ export async function requestDrain(
 export async function requestProbe(
   at: DebugEndpoint,
   service: string,
-  questions: readonly ProbeName[],
+  probeNames: readonly ProbeName[],
   targets: ProbeTargets = {},
   signal?: AbortSignal,
 ): Promise<Observations> {
-  const query = new URLSearchParams({ service, ask: questions.join() })
+  const query = new URLSearchParams({ service, probes: probeNames.join() })
   for (const [name, value] of Object.entries(targets)) query.set(name, String(value))
   return JSON.parse(
     await sendRequest(at, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal),
@@ -120,7 +120,7 @@ export async function fetchCapture(at: DebugEndpoint, id: string, address: strin
 }
 
 export interface HistoryFetchOptions {
-  readonly about: readonly string[]
+  readonly subjects: readonly string[]
   /** Includes the recorded inputs of decisions. */
   readonly facts?: boolean
   readonly sinceMs?: number
@@ -133,15 +133,15 @@ export interface HistoryFetchOptions {
 /** Reads a daemon's history. */
 export async function fetchHistory(
   at: DebugEndpoint,
-  { about, facts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
+  { subjects, facts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
 ): Promise<FetchedHistory & { readonly history: History }> {
   const query = new URLSearchParams()
-  for (const name of about) query.append("about", name)
+  for (const name of subjects) query.append("subject", name)
   if (facts) query.set("facts", "true")
   if (sinceMs !== undefined) query.set("since", String(Math.max(0, Math.floor(sinceMs))))
   if (after !== undefined) query.set("after", after)
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))
-  const askedMs = Date.now()
+  const requestedAtMs = Date.now()
   const body = await sendRequest(
     at,
     "GET",
@@ -149,7 +149,7 @@ export async function fetchHistory(
     defaultTimeoutMs + waitSeconds * 1000,
     signal,
   )
-  return { requestedAtMs: askedMs, receivedAtMs: Date.now(), history: JSON.parse(body) as History }
+  return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as History }
 }
 
 const defaultTimeoutMs = 5_000
@@ -165,14 +165,21 @@ async function sendRequest(
   const token = method === "POST" && typeof at === "object" ? await at.token?.() : undefined
   const stream = typeof at === "object" && "connect" in at ? await at.connect() : undefined
   stream?.on("error", () => undefined)
-  const where =
+  const location =
     stream === undefined
       ? { ...(typeof at === "string" ? { socketPath: at } : at), agent: false as const }
       : // An agent would open its own connection.
         { createConnection: () => stream, host: "localhost" }
   try {
     const headers = { connection: "close", ...(token && { authorization: `Bearer ${token}` }) }
-    return await readResponse(name, { ...where, method, path, headers, timeout: timeoutMs, ...(signal && { signal }) })
+    return await readResponse(name, {
+      ...location,
+      method,
+      path,
+      headers,
+      timeout: timeoutMs,
+      ...(signal && { signal }),
+    })
   } finally {
     stream?.destroy()
   }

@@ -65,8 +65,8 @@ export function selectServices(
         ? namesakes
         : inScope.filter((service) => serviceKeyOf(service) === key)
   if (found.length > 0) return found
-  const where = scope.namespace === undefined ? "" : ` in namespace ${scope.namespace}`
-  if (ip !== undefined) throw new UserError(`No Service${where} has the address ${ip}.`)
+  const location = scope.namespace === undefined ? "" : ` in namespace ${scope.namespace}`
+  if (ip !== undefined) throw new UserError(`No Service${location} has the address ${ip}.`)
   const hint = namesakes[0] === undefined ? "" : ` Did you mean ${serviceKeyOf(namesakes[0])}?`
   throw new UserError(`Service ${key ?? name} not found.${hint}`)
 }

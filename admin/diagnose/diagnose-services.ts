@@ -37,7 +37,14 @@ export async function diagnoseServices(
   name: string | undefined,
   request: DiagnoseRequest,
 ): Promise<readonly Diagnosis[]> {
-  const { namespace, only, from, troupeNamespace: home, lbClass, signal = new AbortController().signal } = request
+  const {
+    namespace,
+    only,
+    from,
+    troupeNamespace: installNamespace,
+    lbClass,
+    signal = new AbortController().signal,
+  } = request
   const keyIn = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = from === undefined ? undefined : parseIp(from)
   if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)
@@ -50,7 +57,7 @@ export async function diagnoseServices(
     const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
     let pending: Set<ServiceKey> | undefined
     do {
-      const gathered = await gather(cluster, place, { home, lbClass, client, service })
+      const gathered = await gather(cluster, place, { installNamespace, lbClass, client, service })
       const knowledge = buildDiagnosisIndex(gathered)
       if (namespace !== undefined && !knowledge.hasNamespace(namespace))
         throw new UserError(`there is no namespace ${namespace}`)
@@ -59,7 +66,7 @@ export async function diagnoseServices(
       const prober = new Prober(gathered.speakers, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
       const tests = [...keys].map(async (key) => {
-        const known = knowledge.about(key)
+        const known = knowledge.getInput(key)
         if (known === undefined && key === service) throw new UserError(`there is no Service ${key}`)
         // The Service was deleted since the last attempt.
         if (known === undefined) return void (attempts.delete(key) && keys.delete(key))

@@ -24,7 +24,7 @@ import { disruptionsIn } from "./disruptions.ts"
 export interface ClusterState {
   readonly objects: ObjectSet
   /** The namespace in which Troupe is installed. */
-  readonly home: string
+  readonly installNamespace: string
   readonly loadBalancerClass: string
   readonly controller: DiagnosisInput["controller"]
   /** The statuses of the speakers that responded. */
@@ -43,16 +43,16 @@ export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationError
   /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
   /** Returns the input for `diagnose`, without probe results. Returns undefined if the Service does not exist. */
-  readonly about: (service: ServiceKey) => DiagnosisInput | undefined
+  readonly getInput: (service: ServiceKey) => DiagnosisInput | undefined
 }
 
 /** Prepares the diagnosis of any Service of the cluster. Shared facts are computed once. */
 export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
-  const { objects, home, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
-  const facts = clusterFacts(objects, home)
-  const allocation = new AllocationSimulator({ loadBalancerClass, namespace: home, objects })
-  const poolFaults = allocation.start(facts.services.values(), facts.configuration)
-  const force = compileActiveConfiguration(facts, home)
+  const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
+  const facts = clusterFacts(objects, installNamespace)
+  const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
+  const poolErrors = allocation.start(facts.services.values(), facts.configuration)
+  const force = compileActiveConfiguration(facts, installNamespace)
   const told = collectLiveState(statuses)
   const { sessions } = readReportedStatus(objects.values())
   const speakers = readySpeakers(facts.speakers, objects)
@@ -60,10 +60,10 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const ofKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(ofKind("Service").map((object) => [keyOf(object), object]))
   const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => sliceFacts(slice)?.service)
-  const faults = force.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
-  const rejected = unique(statuses.flatMap(({ configuration }) => configuration.faults))
+  const errors = force.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
+  const rejected = unique(statuses.flatMap(({ configuration }) => configuration.errors))
   const shared = {
-    home,
+    installNamespace,
     nowMs,
     controller,
     nodes: facts.nodes,
@@ -71,7 +71,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     peers: facts.configuration.peers.map(({ name }) => name),
     missingHistories: gathered.missingHistories ?? [],
     misplaced: gathered.misplaced ?? [],
-    configurationErrors: rejected.length > 0 ? rejected : faults,
+    configurationErrors: rejected.length > 0 ? rejected : errors,
     speakers: [...statuses.map(({ node }) => node), ...silent.keys()].sort(),
     silentSpeakers: silent,
     lostMembers: new Map(statuses.map((status) => [status.node, lostMembersOf(status)])),
@@ -80,9 +80,9 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
 
   function allocated(service: ServiceFacts): Allocated {
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
-      return { kind: "other-class", theirs: service.loadBalancerClass ?? "" }
+      return { kind: "other-class", serviceClass: service.loadBalancerClass ?? "" }
     if (allocation.pools === undefined)
-      return { kind: "no-valid-pools", faults: poolFaults.map(({ object, text }) => `${object.name}: ${text}`) }
+      return { kind: "no-valid-pools", errors: poolErrors.map(({ object, text }) => `${object.name}: ${text}`) }
     return { kind: "decided", verdict: allocation.preview(service) }
   }
 
@@ -98,7 +98,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     configurationErrors: shared.configurationErrors,
     gossipCuts: shared.gossipCuts,
     hasNamespace: (namespace) => facts.configuration.namespaces.some(({ name }) => name === namespace),
-    about(key) {
+    getInput(key) {
       const service = facts.services.get(key)
       if (service === undefined) return undefined
       const endpoints = facts.endpoints.get(key)
@@ -187,7 +187,7 @@ function sessionsOf(
           ...times,
           authentication,
           lastError,
-          families: session.agreed?.families,
+          families: session.negotiated?.families,
         }),
       ]
     }

@@ -20,10 +20,10 @@ function classify(entry: HistoryEntry, node: string): readonly (readonly [string
   const reason = entry.reasons ?? ""
   if ("overwrittenBy" in entry)
     return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]
-  if (entry.what === "session-down")
+  if (entry.type === "session-down")
     return [[`${node} ${entry.peer}`, { kind: "session-lost", by: node, reason: `peer ${entry.peer}` }]]
-  if (entry.what === "taken-over")
+  if (entry.type === "taken-over")
     return entry.ips.map((ip) => [ip, { kind: "moved", by: entry.from, reason: "the node stopped responding" }])
-  if (entry.what !== "announcement-ended") return []
+  if (entry.type !== "announcement-ended") return []
   return [[entry.service, { kind: entry.to === undefined ? "withdrawn" : "moved", by: node, reason }]]
 }

@@ -21,7 +21,7 @@ const maxFullStatuses = 8
 
 export interface GatherRequest {
   /** The namespace in which Troupe is installed. */
-  readonly home: string
+  readonly installNamespace: string
   readonly lbClass?: string | undefined
   readonly client?: Ip | undefined
   /** Set if only this Service is of interest. */
@@ -45,19 +45,19 @@ export interface GatheredCluster extends ClusterState {
 export async function gather(
   cluster: Cluster,
   place: ClusterSelection,
-  { home, lbClass, client, service }: GatherRequest,
+  { installNamespace, lbClass, client, service }: GatherRequest,
 ): Promise<GatheredCluster> {
   const [listed, found, misplaced] = await Promise.all([
-    listObjects(cluster, home, "everything", reportedStatusCollections(home)),
-    findDaemons(cluster, place, { troupeNamespace: home }).catch(noDaemons),
-    misplacedResources(cluster, home),
+    listObjects(cluster, installNamespace, "everything", reportedStatusCollections(installNamespace)),
+    findDaemons(cluster, place, { troupeNamespace: installNamespace }).catch(noDaemons),
+    misplacedResources(cluster, installNamespace),
   ])
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [{ answers, silent }, { responses }] = await Promise.all([
     readStatuses(speakers, (daemon) =>
       service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
     ),
-    fetchHistories(found.daemons, { about: [], sinceMs: Date.now() - recentMs }),
+    fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - recentMs }),
   ])
   const hasControllerPod =
     found.lab === undefined &&
@@ -67,9 +67,9 @@ export async function gather(
   const canListPods = !listed.warnings.some((warning) => warning.startsWith("cannot list pods"))
   const hasController = responses.some(({ history }) => history.component === "controller")
   return omitUndefined({
-    objects: objectSet(listed.objects, home),
-    home,
-    loadBalancerClass: lbClass ?? loadBalancerClassIn(listed.objects, home),
+    objects: objectSet(listed.objects, installNamespace),
+    installNamespace,
+    loadBalancerClass: lbClass ?? loadBalancerClassIn(listed.objects, installNamespace),
     controller: hasController ? "runs" : hasControllerPod || !canListPods ? "not-known" : "does-not-run",
     statuses: answers.map(({ status }) => status),
     silent,
@@ -100,12 +100,12 @@ function noDaemons(thrown: unknown): FoundDaemons {
 }
 
 /** Lists configuration resources outside Troupe's namespace, as far as the user may list them. */
-async function misplacedResources(cluster: Cluster, home: string) {
-  const lists = Object.values(configurationCollections(home)).map((collection) =>
-    listCollection(cluster, { ...collection, path: collection.path.replace(`/namespaces/${home}/`, "/") }),
+async function misplacedResources(cluster: Cluster, installNamespace: string) {
+  const lists = Object.values(configurationCollections(installNamespace)).map((collection) =>
+    listCollection(cluster, { ...collection, path: collection.path.replace(`/namespaces/${installNamespace}/`, "/") }),
   )
   return (await Promise.all(lists))
     .flatMap((listed) => ("objects" in listed ? listed.objects : []))
-    .map((object) => idOf(object, home))
-    .filter(({ namespace }) => namespace !== home)
+    .map((object) => idOf(object, installNamespace))
+    .filter(({ namespace }) => namespace !== installNamespace)
 }

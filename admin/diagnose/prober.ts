@@ -74,9 +74,9 @@ export class Prober {
     const runAll = () =>
       Promise.all([...probeNames].map(([node, names]) => this.#request(input, node, names, targetsOf(node))))
     if (leader === undefined || !countsRequests) return runAll()
-    const before = await this.#request(input, leader, ["requestsHeard"], {})
+    const before = await this.#request(input, leader, ["receivedRequests"], {})
     const observations = await runAll()
-    return [...observations, ...countedBetween(before, await this.#request(input, leader, ["requestsHeard"], {}))]
+    return [...observations, ...countedBetween(before, await this.#request(input, leader, ["receivedRequests"], {}))]
   }
 
   async #request(
@@ -88,7 +88,7 @@ export class Prober {
     const service = input.service.key
     const failure = (reasons: string): Observations => {
       const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", reasons } }]))
-      return { service, node, atMs: Date.now(), tookMs: 0, answers }
+      return { service, node, atMs: Date.now(), durationMs: 0, answers }
     }
     const speaker = this.#speakers.find(({ name }) => name === node)
     if (speaker === undefined || input.silentSpeakers.has(node)) return failure("the speaker does not respond")
@@ -108,12 +108,12 @@ export class Prober {
 
 /** Subtracts two readings of the announcing node's request counters. Returns nothing if one is missing. */
 function countedBetween(before: Observations, after: Observations): readonly Observations[] {
-  const [old, now] = [before.answers.requestsHeard, after.answers.requestsHeard]
-  if (old === undefined || now === undefined || !("seen" in old) || !("seen" in now)) return []
-  const seen = now.seen.map((counts) => ({
+  const [old, now] = [before.answers.receivedRequests, after.answers.receivedRequests]
+  if (old === undefined || now === undefined || !("observation" in old) || !("observation" in now)) return []
+  const observation = now.observation.map((counts) => ({
     ...counts,
     probes: counts.probes.map((count) => {
-      const earlier = old.seen
+      const earlier = old.observation
         .find(({ address }) => address === counts.address)
         ?.probes.find((one) => one.mac === count.mac && one.interface === count.interface)
       // A lower count means that the counters were reset.
@@ -121,10 +121,10 @@ function countedBetween(before: Observations, after: Observations): readonly Obs
       return {
         ...count,
         byBroadcast: count.byBroadcast - earlier.byBroadcast,
-        toThisNodeAlone: count.toThisNodeAlone - earlier.toThisNodeAlone,
+        unicastToThisNode: count.unicastToThisNode - earlier.unicastToThisNode,
         repliesSent: count.repliesSent - earlier.repliesSent,
       }
     }),
   }))
-  return [{ ...after, answers: { requestsHeard: { seen } } }]
+  return [{ ...after, answers: { receivedRequests: { observation } } }]
 }

@@ -30,10 +30,10 @@ export function withActualLeader(
   statuses: readonly SpeakerStatus[],
 ): ServiceAnnouncers {
   const [address] = addressesOf({ service })
-  const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.wire?.taken.some((ip) => ip === address) === true
+  const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {
     const decision = announced.verdicts.get(node)?.decision
-    const hasYielded = liveness?.wire?.yielded.some((ip) => ip === address) === true
+    const hasYielded = liveness?.report?.yielded.some((ip) => ip === address) === true
     return decision?.kind === "considered" && decision.layer2.decision.kind === "announce" && !hasYielded
   }
   const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]

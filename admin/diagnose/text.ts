@@ -7,7 +7,7 @@ const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-
 
 /** Formats one diagnosis. Commands are never wrapped, so that they can be copied. */
 export function describeDiagnosis(diagnosis: Diagnosis, width: number, verbose: boolean): string {
-  const { state, line, steps, why, candidates, fix, see, warnings } = diagnosis
+  const { state, line, steps, evidence, candidates, fix, commands, warnings } = diagnosis
   const shown = state !== "works" || verbose ? steps : []
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
   const section = (title: string, items: readonly Advice[]) =>
@@ -17,11 +17,11 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, verbose: 
     shown.flatMap((step) => describeStep(step, column, width)),
     section(
       "Evidence",
-      why.map((text) => ({ text })),
+      evidence.map((text) => ({ text })),
     ),
     section("Possible causes", candidates),
     section("Fix", fix),
-    section("Inspect", see),
+    section("Inspect", commands),
     section(
       "Warnings",
       warnings.map((text) => ({ text })),

@@ -76,8 +76,8 @@ export function checkManifests(
       findings.push(finding("error", manifest, installNamespace, path, text))
     const before = known.get(keyOfId(id))
     if (before !== undefined && ours) {
-      const where = before.file === undefined ? "" : `, first at ${before.file}:${before.lineOf("")}`
-      findings.push(finding("error", manifest, installNamespace, "", `defined twice${where}`))
+      const location = before.file === undefined ? "" : `, first at ${before.file}:${before.lineOf("")}`
+      findings.push(finding("error", manifest, installNamespace, "", `defined twice${location}`))
     }
     if (readable) known.set(keyOfId(id), manifest)
   }
@@ -140,8 +140,8 @@ function ofConfiguration(
   const second = at({ kind: object.kind, namespace: installNamespace, name: other })
   const [first, rest] = blamed?.file === undefined && second?.file !== undefined ? [second, blamed] : [blamed, second]
   const named = rest === undefined ? { ...object, name: other } : idOf(rest.object, installNamespace)
-  const where = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.lineOf(specPath(field))}`
-  const both = `${text}\nthe other one is ${formatObjectId({ ...named, namespace: installNamespace })}, ${where}`
+  const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.lineOf(specPath(field))}`
+  const both = `${text}\nthe other one is ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`
   return finding(severity, first, installNamespace, field ?? "", both, object, specPath(field))
 }
 

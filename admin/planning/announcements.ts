@@ -178,8 +178,8 @@ function speakerNodes(
 }
 
 /** Returns the winner of the layer 2 election, or undefined if none was held. */
-export const leaderIn = (because: readonly Layer2Reason[]): string | undefined =>
-  because.flatMap((reason) => (reason.rule === "election" ? reason.candidates : []))[0]?.node
+export const leaderIn = (reasons: readonly Layer2Reason[]): string | undefined =>
+  reasons.flatMap((reason) => (reason.rule === "election" ? reason.candidates : []))[0]?.node
 
 function view(
   nodeName: string,

@@ -170,8 +170,10 @@ function explainAllocation(
 ): Explanation["allocation"] {
   const { pools } = allocation
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass) {
-    const theirs = service.loadBalancerClass ?? "none"
-    const reasons = [`its load-balancer class is ${theirs}, but the controller's is ${loadBalancerClass || "none"}`]
+    const serviceClass = service.loadBalancerClass ?? "none"
+    const reasons = [
+      `its load-balancer class is ${serviceClass}, but the controller's is ${loadBalancerClass || "none"}`,
+    ]
     return { state: "not-decided", reasons, pools: [] }
   }
   if (pools === undefined) return { state: "not-decided", reasons: ["no valid pools are known"], pools: [] }
@@ -199,7 +201,7 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, r
   const requestedName = requestedPool(service)
   const assigned = reasons.find((reason) => reason.kind === "assigned")
   return order.map((pool) => {
-    const refusals = reasons.filter((reason) => reason.kind === "pool-passed-over" && reason.pool === pool.name)
+    const refusals = reasons.filter((reason) => reason.kind === "pool-skipped" && reason.pool === pool.name)
     const refused = checkPoolAccess(pool, service)
     const result = (): string => {
       if (assigned?.pool.split(",").includes(pool.name))
@@ -212,7 +214,7 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, r
       const refusal = reasons.findLast((reason) => reason.kind === "not-assigned")
       if (requestedName !== "") return refusal === undefined ? "skipped" : describeAllocationReason(refusal)
       if (!pool.autoAssign)
-        return describeAllocationReason({ kind: "pool-passed-over", pool: pool.name, reasons: "auto-assign-off" })
+        return describeAllocationReason({ kind: "pool-skipped", pool: pool.name, reasons: "auto-assign-off" })
       if (!tried.includes(pool)) return "skipped: its serviceAllocation matches no namespace"
       if (assigned?.method === "retained") return "skipped: the Service has a retained address"
       if (assigned !== undefined) return `skipped: pool ${assigned.pool} comes first`
@@ -295,7 +297,9 @@ const consideredIn = ({ decision }: ServiceVerdict): Considered | undefined =>
 
 function layer2Texts(verdict: ServiceVerdict | undefined, rule: "election"): readonly string[] {
   const reasons = (verdict && consideredIn(verdict))?.layer2.reasons ?? []
-  return reasons.filter((reason) => reason.rule === rule || reason.rule === "node-dropped").map(describeLayer2Reason)
+  return reasons
+    .filter((reason) => reason.rule === rule || reason.rule === "candidate-excluded")
+    .map(describeLayer2Reason)
 }
 
 /** Returns one node's layer 2 reasons, without the election, which is shown once for all nodes. */
@@ -303,7 +307,9 @@ function describeLayer2Reasons(verdict: ServiceVerdict, leads: boolean, leader: 
   const considered = consideredIn(verdict)
   if (considered === undefined) return verdict.reasons.map(describeServiceReason)
   const { reasons } = considered.layer2
-  const own = reasons.filter(({ rule }) => rule !== "election" && (leader === undefined || rule !== "node-dropped"))
+  const own = reasons.filter(
+    ({ rule }) => rule !== "election" && (leader === undefined || rule !== "candidate-excluded"),
+  )
   if (leads) return own.map(describeLayer2Reason)
   return own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} leads`]
 }

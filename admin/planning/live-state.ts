@@ -26,11 +26,11 @@ export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeake
       },
     ]),
   )
-  const living = statuses.flatMap(({ gossip }) => (typeof gossip === "string" ? [] : gossip.speakers))
+  const liveMembers = statuses.flatMap(({ gossip }) => (typeof gossip === "string" ? [] : gossip.speakers))
   return {
     verdict: (node, service) => byNode.get(node)?.verdicts.get(service),
     peers: (node) => byNode.get(node)?.peers,
     nodes: new Set(byNode.keys()),
-    speakers: living.length === 0 ? undefined : new Set([...living, ...byNode.keys()]),
+    speakers: liveMembers.length === 0 ? undefined : new Set([...liveMembers, ...byNode.keys()]),
   }
 }

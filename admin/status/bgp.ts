@@ -34,7 +34,7 @@ export function describeSessions(views: readonly SessionView[], nowMs: number): 
     session.state,
     formatElapsed(nowMs - session.sinceMs),
     session.downs === 0 ? "-" : `${session.downs}x`,
-    `${session.prefixesSent} of ${session.prefixesWanted}`,
+    `${session.prefixesSent} of ${session.prefixesDesired}`,
     session.bfd ?? (bfd.map(({ state }) => state).join() || "-"),
   ])
   const errors = views.flatMap(({ node, session: { name, state, lastError } }) =>
@@ -51,16 +51,16 @@ export function describeSession({ node, session, bfd, routes }: SessionView, now
   const { name, state, sinceMs } = session
   const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${time(sinceMs)}`, ""]
   const items = [
-    ...aboutPeer(session),
+    ...describePeer(session),
     ["came up", `${times(session.ups)}, lost ${times(session.downs)}`],
     ...(session.lastError === undefined ? [] : [["last error", session.lastError]]),
     ...lastNotification(session),
     [
       "prefixes",
-      `${session.prefixesWanted} wanted, ${session.prefixesSent} sent${session.messages === undefined ? "" : `, ${session.updatesSent} UPDATEs`}`,
+      `${session.prefixesDesired} wanted, ${session.prefixesSent} sent${session.messages === undefined ? "" : `, ${session.updatesSent} UPDATEs`}`,
     ],
-    ...aboutImport(session),
-    ...(session.agreed === undefined ? [] : aboutAgreed(session.agreed)),
+    ...describeImport(session),
+    ...(session.negotiated === undefined ? [] : describeNegotiated(session.negotiated)),
     ...several(
       "offered",
       session.offered?.map(({ text }) => text),
@@ -75,7 +75,7 @@ export function describeSession({ node, session, bfd, routes }: SessionView, now
         ? [["BFD", "disabled"]]
         : bfd.map((one) => ["BFD", bfdText(one, nowMs)])),
   ]
-  lines.push(table(items.map(([what = "", text = ""]) => [`  ${what}`, text])), "")
+  lines.push(table(items.map(([label = "", text = ""]) => [`  ${label}`, text])), "")
   if (session.messages !== undefined) lines.push(messagesTable(session.messages))
   if (routes !== undefined) lines.push("", ...describeRoutes(routes))
   return lines.join("\n")
@@ -84,7 +84,7 @@ export function describeSession({ node, session, bfd, routes }: SessionView, now
 const time = (ms: number): string => new Date(ms).toISOString()
 const times = (count: number): string => (count === 1 ? "once" : `${count} times`)
 
-function aboutPeer({ transport, myASN, peerASN, agreed }: SessionReport): string[][] {
+function describePeer({ transport, myASN, peerASN, negotiated }: SessionReport): string[][] {
   const { local, remote, authentication, ttlSecurityHops, interface: device, vrf } = transport
   const signed = { none: "no authentication", md5: "signed with TCP MD5", ao: "signed with TCP-AO" }[authentication]
   const ttl = ttlSecurityHops === undefined ? "no TTL security" : `TTL security within ${ttlSecurityHops} hops`
@@ -99,12 +99,12 @@ function aboutPeer({ transport, myASN, peerASN, agreed }: SessionReport): string
         ...(vrf === undefined ? [] : [`VRF ${vrf}`]),
       ].join(", "),
     ],
-    ["AS numbers", `local ${myASN}, remote ${agreed?.peerASN ?? peerASN}`],
-    ...(agreed === undefined ? [] : [["router id", agreed.peerRouterId]]),
+    ["AS numbers", `local ${myASN}, remote ${negotiated?.peerASN ?? peerASN}`],
+    ...(negotiated === undefined ? [] : [["router id", negotiated.peerRouterId]]),
   ]
 }
 
-function aboutImport({ imported }: SessionReport): string[][] {
+function describeImport({ imported }: SessionReport): string[][] {
   if (imported === undefined) return []
   const { accepted, maximum, surplus, rejected } = imported
   const left = Object.entries(rejected).filter(([, count]) => count > 0)
@@ -121,24 +121,24 @@ function lastNotification({ lastNotification }: SessionReport): string[][] {
   return [["last NOTIFICATION", `${direction} ${time(atMs)}: ${text} (code ${code}, subcode ${subcode})`]]
 }
 
-function aboutAgreed(agreed: NegotiatedReport): string[][] {
-  const { holdSeconds, keepaliveSeconds, families, restart } = agreed
+function describeNegotiated(negotiated: NegotiatedReport): string[][] {
+  const { holdSeconds, keepaliveSeconds, families, restart } = negotiated
   const timers =
     holdSeconds === 0
       ? "none: the hold time is 0"
       : `hold ${holdSeconds} s, KEEPALIVE every ${round(keepaliveSeconds)} s`
   const kept = restart === undefined ? "" : `, ${restart.notifications ? "also" : "but not"} after a NOTIFICATION`
-  const refresh = { no: "no", plain: "plain", enhanced: "enhanced" }[agreed.routeRefresh]
+  const refresh = { no: "no", plain: "plain", enhanced: "enhanced" }[negotiated.routeRefresh]
   return [
     ["timers", timers],
     ["families", families.map(familyName).join(", ") || "none in common"],
     [
       "negotiated",
       [
-        `4-octet AS ${yes(agreed.fourOctetAs)}`,
+        `4-octet AS ${yes(negotiated.fourOctetAs)}`,
         `route refresh ${refresh}`,
-        `extended messages ${yes(agreed.extendedMessage)}`,
-        `extended next hop ${yes(agreed.extendedNextHop)}`,
+        `extended messages ${yes(negotiated.extendedMessage)}`,
+        `extended next hop ${yes(negotiated.extendedNextHop)}`,
       ].join(", "),
     ],
     ["graceful restart", restart === undefined ? "disabled" : `routes stay for ${restart.seconds} s${kept}`],
@@ -149,8 +149,8 @@ const yes = (value: boolean): string => (value ? "yes" : "no")
 const round = (seconds: number): string => String(Math.round(seconds * 10) / 10)
 const familyName = (family: Family): string => (family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast")
 
-const several = (what: string, texts: readonly string[] | undefined): string[][] =>
-  (texts ?? []).map((text, i) => [i === 0 ? what : "", text])
+const several = (label: string, texts: readonly string[] | undefined): string[][] =>
+  (texts ?? []).map((text, i) => [i === 0 ? label : "", text])
 
 function bfdText(
   { state, sinceMs, diagnostic, key, transmitIntervalMs, detectionTimeMs }: BfdSessionReport,

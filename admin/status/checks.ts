@@ -29,13 +29,14 @@ export const lostMembersOf = ({ gossip }: SpeakerStatus): readonly string[] =>
 const stateName = (state: string): string => state.replace(/(?:^|-)(.)/g, (_, letter: string) => letter.toUpperCase())
 
 function problemsOf(status: SpeakerStatus): readonly string[] {
-  const { connection, configuration, missingToJoin, fault, sessions, bfd, witness, problem } = status
+  const { connection, configuration, missingToJoin, ineligibleReason, sessions, bfd, witness, problem } = status
   const lost = lostMembersOf(status)
   return [
     connection?.connected === false && `The API server is unreachable (${connection.reason})`,
-    ...configuration.faults.map((text) => `The configuration is invalid (${text})`),
-    fault === "network-unavailable" && "The node announces nothing because it has the condition NetworkUnavailable",
-    fault === "out-of-service" && "The node announces nothing because it has the taint out-of-service",
+    ...configuration.errors.map((text) => `The configuration is invalid (${text})`),
+    ineligibleReason === "network-unavailable" &&
+      "The node announces nothing because it has the condition NetworkUnavailable",
+    ineligibleReason === "out-of-service" && "The node announces nothing because it has the taint out-of-service",
     missingToJoin !== undefined && `The speaker has not joined gossip yet. It is waiting for ${missingToJoin}`,
     lost.length > 0 && `Gossip does not reach ${list(lost)}`,
     problem !== undefined && `FRR has not applied the configuration (${problem})`,
@@ -45,7 +46,7 @@ function problemsOf(status: SpeakerStatus): readonly string[] {
         `BGP session to ${name} is down (state ${stateName(state)})${lastError === undefined ? "" : `. Last error: ${lastError}`}`,
     ),
     ...bfd.map(({ peer, state }) => state !== "up" && `BFD session to ${peer} is down (state ${stateName(state)})`),
-    witness?.up === false && `The witness ${witness.where} is unreachable`,
+    witness?.up === false && `The witness ${witness.displayUrl} is unreachable`,
     ...(witness?.conflicts ?? []).map(({ ip, node }) => `${ip} is also announced by ${node}`),
   ].filter((text) => text !== false)
 }

@@ -19,15 +19,17 @@ export function clusterChecks(gathered: GatheredCluster): {
   readonly checks: readonly Check[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
-  const { services, about, configurationErrors, gossipCuts } = buildDiagnosisIndex(gathered)
+  const { services, getInput, configurationErrors, gossipCuts } = buildDiagnosisIndex(gathered)
   const diagnoses = services
-    .flatMap((key) => about(key) ?? [])
+    .flatMap((key) => getInput(key) ?? [])
     .map(diagnose)
     .filter(({ state }) => state !== "unmanaged")
-  const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.faults.length > 0)
+  const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.errors.length > 0)
   const failures = [
     ...failureLines(diagnoses),
-    ...(isReportedBySpeakers ? [] : configurationErrors.map((fault) => `the configuration is invalid (${fault})`)),
+    ...(isReportedBySpeakers
+      ? []
+      : configurationErrors.map((ineligibleReason) => `the configuration is invalid (${ineligibleReason})`)),
     ...(gossipCuts.length === 0 ? [] : [describeGossipCuts(gossipCuts)]),
     ...missing,
   ]

@@ -3,25 +3,27 @@ import { describeIneligibleReason } from "../../decisions/announcement/node-elig
 import { table } from "./table.ts"
 
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
-export function describeDrain({ node, fault, services, routes, done }: DrainStatus): string {
-  const state = fault === undefined ? "announces" : done ? "announces nothing" : "hands over"
-  const why = fault === undefined ? "it is not drained" : describeIneligibleReason(fault)
+export function describeDrain({ node, ineligibleReason, services, routes, done }: DrainStatus): string {
+  const state = ineligibleReason === undefined ? "announces" : done ? "announces nothing" : "hands over"
+  const reason = ineligibleReason === undefined ? "it is not drained" : describeIneligibleReason(ineligibleReason)
   const rows = services.map((one) => [`  ${one.service}`, one.protocol, one.ips.join(", "), describe(one)])
   const left = Object.entries(routes).map(([peer, count]) => `  peer ${peer} still has ${count} prefixes from here`)
-  return [`${node} ${state}: ${why}`, ...(rows.length === 0 ? [] : [table(rows)]), ...left].join("\n")
+  return [`${node} ${state}: ${reason}`, ...(rows.length === 0 ? [] : [table(rows)]), ...left].join("\n")
 }
 
-function describe({ state, to, alone }: DrainedService): string {
+function describe({ state, to, isOnlyCandidate }: DrainedService): string {
   switch (state) {
     case "announced":
-      return alone ? "announced here; no other node is eligible" : `announced here; ${to ?? "others"} would take over`
+      return isOnlyCandidate
+        ? "announced here; no other node is eligible"
+        : `announced here; ${to ?? "others"} would take over`
     case "handing-over":
       return `handing over to ${to ?? "another node"}`
-    case "gone":
+    case "moved":
       return to === undefined ? "other nodes announce it" : `moved to ${to}`
-    case "stays":
+    case "retained":
       return "still announced here: the next speaker does not support draining"
-    case "nobody":
+    case "unannounced":
       return "not announced"
   }
 }

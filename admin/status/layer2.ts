@@ -27,7 +27,7 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
   const rows = all.flatMap(({ service, ips, nodes, interfaces, next }) =>
     ips.map((ip) => [service, ip, nodes.join(", ") || "<none>", interfaces, next.slice(0, 2).join(", ") || "-"]),
   )
-  const silent = all.flatMap(({ service, reasons }) => reasons.map((why) => `${service}: ${why}`))
+  const silent = all.flatMap(({ service, reasons }) => reasons.map((reason) => `${service}: ${reason}`))
   return [table([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")
 }
 
@@ -70,18 +70,20 @@ export function describeSpeaker(status: SpeakerStatus): string {
   const up = sessions.filter(({ state }) => state === "established").length
   const items = [
     ["API server", connectionText(synced, connection)],
-    ...(status.fault === undefined ? [] : [["announces", `no: ${describeIneligibleReason(status.fault)}`]]),
-    ["configuration", [configured, ...configuration.faults].join("; ")],
+    ...(status.ineligibleReason === undefined
+      ? []
+      : [["announces", `no: ${describeIneligibleReason(status.ineligibleReason)}`]]),
+    ["configuration", [configured, ...configuration.errors].join("; ")],
     ["gossip", gossipText(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
-    ...(liveness?.state === "on" ? heartbeatRows(liveness.wire?.heartbeats ?? {}) : []),
+    ...(liveness?.state === "on" ? heartbeatRows(liveness.report?.heartbeats ?? {}) : []),
     ...(policies === undefined ? [] : [["elections", policiesText(policies)]]),
     ...(witness === undefined ? [] : [["witness", witnessText(witness)]]),
     ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
     ["BGP", `${counts.bgp} Services announced, ${up} of ${sessions.length} sessions established`],
     ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`],
   ]
-  return `${node}\n${table(items.map(([what = "", text = ""]) => [`  ${what}`, text]))}`
+  return `${node}\n${table(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
 }
 
 function heartbeatRows(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
@@ -98,10 +100,10 @@ function policiesText({ state, reason, claims }: PoliciesStatus): string {
   return `by policy, ${claims} addresses claimed`
 }
 
-function witnessText({ where, up, claims, conflicts, left }: WitnessStatus): string {
-  if (up !== true) return `${where} ${up === undefined ? "has not answered yet" : "does not answer"}`
+function witnessText({ displayUrl, up, claims, conflicts, left }: WitnessStatus): string {
+  if (up !== true) return `${displayUrl} ${up === undefined ? "has not answered yet" : "does not answer"}`
   const also = conflicts.map(({ ip, node }) => `${ip} announced by ${node} too`)
-  return [`${claims} addresses claimed at ${where}`, ...also, ...left.map((ip) => `${ip} yielded`)].join("; ")
+  return [`${claims} addresses claimed at ${displayUrl}`, ...also, ...left.map((ip) => `${ip} yielded`)].join("; ")
 }
 
 function connectionText(synced: boolean, connection: SpeakerStatus["connection"]): string {

@@ -22,7 +22,7 @@ export function describeSpeakers(statuses: readonly SpeakerStatus[]): string {
   const rows = statuses.map((status) => {
     const { node, sessions, gossip } = status
     const up = sessions.filter(({ state }) => state === "established").length
-    const heard =
+    const heartbeatText =
       typeof gossip === "string"
         ? gossip
         : gossip.members.filter(({ state }) => state === "alive").length + (gossip.omitted?.alive ?? 0)
@@ -31,11 +31,11 @@ export function describeSpeakers(statuses: readonly SpeakerStatus[]): string {
       String(status.counts.layer2),
       String(status.counts.bgp),
       sessions.length === 0 ? "-" : `${up} of ${sessions.length} up`,
-      String(heard),
+      String(heartbeatText),
     ]
   })
-  const notes = statuses.flatMap(({ node, fault }) =>
-    fault === undefined ? [] : `${node} announces nothing: ${describeIneligibleReason(fault)}`,
+  const notes = statuses.flatMap(({ node, ineligibleReason }) =>
+    ineligibleReason === undefined ? [] : `${node} announces nothing: ${describeIneligibleReason(ineligibleReason)}`,
   )
   return [table([["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"], ...rows]), ...notes].join(
     "\n",

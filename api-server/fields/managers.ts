@@ -125,14 +125,16 @@ function conflictOf(clashes: ReadonlyMap<Manager, FieldSet>): ApiError {
   const byManager = [...clashes]
     .map(([manager, fields]) => ({ who: shownManager(manager), paths: [...fields.paths()].map(shownPath).sort() }))
     .sort((a, b) => (a.who < b.who ? -1 : 1))
-  const causes = byManager.flatMap(({ who, paths }) =>
-    paths.map((field) => ({ reason: "FieldManagerConflict", message: `conflict with ${who}`, field })),
+  const causes = byManager.flatMap(({ who: owner, paths }) =>
+    paths.map((field) => ({ reason: "FieldManagerConflict", message: `conflict with ${owner}`, field })),
   )
   const text =
     causes.length === 1
       ? `1 conflict: ${causes[0]?.message}: ${causes[0]?.field}`
       : `${causes.length} conflicts: ${byManager
-          .map(({ who, paths }) => [`conflicts with ${who}:`, ...paths.map((field) => `- ${field}`)].join("\n"))
+          .map(({ who: owner, paths }) =>
+            [`conflicts with ${owner}:`, ...paths.map((field) => `- ${field}`)].join("\n"),
+          )
           .join("\n")}`
   return new ApiError(409, "Conflict", `Apply failed with ${text}`, { causes })
 }

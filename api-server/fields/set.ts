@@ -80,7 +80,7 @@ export class FieldSet {
   }
 
   /** Returns only the subtree at the top-level `step`. */
-  under(step: string): FieldSet {
+  getSubtree(step: string): FieldSet {
     const result = new FieldSet()
     const child = this.children.get(step)
     if (child !== undefined) result.children.set(step, child)

@@ -21,10 +21,10 @@ function renamed(object: KubeObject, apiVersion: string, pairs: readonly (readon
 }
 
 function validate(event: KubeObject): StatusCause[] {
-  const about = textAt(event, "involvedObject", "namespace")
+  const involvedNamespace = textAt(event, "involvedObject", "namespace")
   const own = event.metadata.namespace ?? ""
-  if (about === own || (about === "" && own === "default")) return []
-  return [invalidValue("involvedObject.namespace", about, "does not match event.namespace")]
+  if (involvedNamespace === own || (involvedNamespace === "" && own === "default")) return []
+  return [invalidValue("involvedObject.namespace", involvedNamespace, "does not match event.namespace")]
 }
 
 const reference = (field: string) => (event: KubeObject) => textAt(event, "involvedObject", field)

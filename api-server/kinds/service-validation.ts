@@ -172,7 +172,7 @@ function checkSelector(service: KubeObject, out: StatusCause[]): void {
       [key, validateQualifiedName(key)],
       [value, validateLabelValue(display(value))],
     ] as const
-    for (const [what, error] of errors) if (error !== undefined) out.push(invalidValue("spec.selector", what, error))
+    for (const [text, error] of errors) if (error !== undefined) out.push(invalidValue("spec.selector", text, error))
   }
 }
 

@@ -14,10 +14,10 @@ const field =
   (object) =>
     textAt(object, ...path)
 const templateContainers =
-  (what: "name" | "image"): Cell =>
+  (field: "name" | "image"): Cell =>
   (object) =>
     listAt(object, "spec", "template", "spec", "containers")
-      .map((container) => textAt(container, what))
+      .map((container) => textAt(container, field))
       .join(",")
 const selector: Cell = (object) =>
   labelText(at(object, "spec", "selector", "matchLabels") ?? at(object, "spec", "selector"))
@@ -70,10 +70,10 @@ export const autoscaler: readonly TableColumn[] = [
   ageColumn,
 ]
 const jobTemplate =
-  (what: "name" | "image"): Cell =>
+  (field: "name" | "image"): Cell =>
   (object) =>
     listAt(object, "spec", "jobTemplate", "spec", "template", "spec", "containers")
-      .map((container) => textAt(container, what))
+      .map((container) => textAt(container, field))
       .join(",")
 export const cronJob: readonly TableColumn[] = [
   nameColumn,

@@ -43,7 +43,7 @@ const gossip: GossipThreadConfig = {
   bindPort: 7946,
   profile: "lan",
   silentUntilPeers: true,
-  mark: { version: nodeMetaVersion, macs: [] },
+  nodeMeta: { version: nodeMetaVersion, macs: [] },
 }
 const layer2: Layer2ThreadConfig = { logLevel: "error", descriptors: descriptorTable(), excludeInterfaces: "^lo$" }
 startSystem({ name, environment: realEnvironment(), log }).spawn({
@@ -53,7 +53,7 @@ startSystem({ name, environment: realEnvironment(), log }).spawn({
     nodeName: name,
     api: cluster,
     memberlistLabels: "component=speaker",
-    wire: { liveness: true, conflictPolicy: "defend" },
+    livenessConfig: { liveness: true, conflictPolicy: "defend" },
     threads: {
       gossip: thread("gossip.ts", gossip),
       layer2: thread("layer2.ts", layer2),

@@ -26,7 +26,7 @@ export async function onClusters(
   const clusters: DevCluster[] = []
   try {
     for (const name of names)
-      clusters.push(await startCluster({ name, nodes, stacked, said: console.log, stopped: stopped.signal }))
+      clusters.push(await startCluster({ name, nodes, stacked, onProgress: console.log, stopped: stopped.signal }))
     await unlessStopped(stopped.signal, work(clusters))
     return true
   } catch (error) {

@@ -5,7 +5,7 @@ import { readTail } from "../../admin/connect/log-text.ts"
 /** A daemon and its transports, in order of preference. */
 export interface CollectTarget {
   readonly name: string
-  readonly ways: readonly DebugTransport[]
+  readonly transports: readonly DebugTransport[]
 }
 
 /** A way to send GET requests to a daemon's debug endpoint. */
@@ -45,7 +45,7 @@ const maxStatusPages = 100
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
-  transport: CollectTarget["ways"][number],
+  transport: CollectTarget["transports"][number],
 ): Promise<readonly string[]> {
   let body = files["status.json"] ?? ""
   for (let page = 2; ; page++) {
@@ -60,9 +60,9 @@ async function addStatusPages(
 }
 
 /** Reads all debug paths of a daemon over the first transport that works. */
-export async function collectDaemon({ name, ways }: CollectTarget): Promise<DaemonFiles> {
+export async function collectDaemon({ name, transports }: CollectTarget): Promise<DaemonFiles> {
   const failures: string[] = []
-  for (const transport of ways) {
+  for (const transport of transports) {
     const files: Record<string, string> = {}
     const gaps: string[] = []
     let reached = true

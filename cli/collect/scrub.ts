@@ -14,12 +14,12 @@ export class Scrubber {
   /** Search strings by prefix, longest first. */
   readonly #needles = new Map<string, string[]>()
   /** Hashes of the first three characters of all search strings, to skip most positions quickly. */
-  readonly #beginnings = new Uint8Array(1 << 16)
-  #passedOver = 0
+  readonly #prefixHashes = new Uint8Array(1 << 16)
+  #skipped = 0
 
   /** Number of suspected secrets that the limits excluded from the search. */
-  get passedOver(): number {
-    return this.#passedOver
+  get skipped(): number {
+    return this.#skipped
   }
 
   add(secret: string, certain: boolean): void {
@@ -32,7 +32,7 @@ export class Scrubber {
     const kept: string[] = []
     let from = 0
     for (let at = 0; at + minLength <= text.length; at++) {
-      if (this.#beginnings[hashAt(text, at)] === 0) continue
+      if (this.#prefixHashes[hashAt(text, at)] === 0) continue
       const candidates = this.#needles.get(text.slice(at, at + minLength))
       const needle = candidates?.find((one) => text.startsWith(one, at))
       if (needle === undefined) continue
@@ -48,7 +48,7 @@ export class Scrubber {
     // Skip plain words: removing "kubernetes" everywhere would ruin the archive.
     if (!certain && !(secret.length >= 8 && /[^a-z-]/.test(secret))) return
     if (!certain && secret.length > maxUncertainLength) {
-      this.#passedOver++
+      this.#skipped++
       return
     }
     if (this.#needles.get(secret.slice(0, minLength))?.includes(secret)) return
@@ -63,11 +63,11 @@ export class Scrubber {
     const alike = this.#needles.get(beginning) ?? []
     if (alike.includes(needle)) return
     if (!certain && alike.length >= maxPerPrefix) {
-      this.#passedOver++
+      this.#skipped++
       return
     }
     this.#needles.set(beginning, alike)
-    this.#beginnings[hashAt(needle, 0)] = 1
+    this.#prefixHashes[hashAt(needle, 0)] = 1
     const shorter = alike.findIndex(({ length }) => length < needle.length)
     alike.splice(shorter === -1 ? alike.length : shorter, 0, needle)
   }

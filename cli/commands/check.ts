@@ -63,7 +63,7 @@ export function checkCommand(options: CheckOptions): Promise<number> {
         forbidden: created.flatMap(([, resource], i) => (denied[i] === true ? [`create ${resource}`] : [])),
       }),
     ]
-    const ready = findings.every(({ fate }) => fate !== "first")
+    const ready = findings.every(({ impact }) => impact !== "first")
     if (isStructured(options.output)) printStructured(options.output, { ready, findings })
     else print(describeFindings(findings))
     return ready ? exitCode.ok : exitCode.failed
@@ -86,16 +86,16 @@ async function isDenied(cluster: Cluster, group: string, resource: string): Prom
 }
 
 export function describeFindings(findings: readonly MigrationFinding[], width = 80): string {
-  const first = findings.filter(({ fate }) => fate === "first")
-  const others = findings.filter(({ fate }) => fate !== "first")
+  const first = findings.filter(({ impact }) => impact === "first")
+  const others = findings.filter(({ impact }) => impact !== "first")
   const part = (title: string, all: readonly MigrationFinding[]) =>
     all.length === 0
       ? []
       : [
           "",
           title,
-          ...all.flatMap(({ what, text, command }) => [
-            ...wrapText(`${what}: ${text}`, width, "  ", "    "),
+          ...all.flatMap(({ subject, text, command }) => [
+            ...wrapText(`${subject}: ${text}`, width, "  ", "    "),
             ...(command === undefined ? [] : [`      ${command}`]),
           ]),
         ]

@@ -17,7 +17,7 @@ export interface CleanupOptions extends ClusterOptions {
 
 /** An object, condition or taint of Troupe, with the request that removes it. */
 interface Leftover {
-  readonly what: string
+  readonly subject: string
   readonly removal: ApiRequest
 }
 
@@ -35,13 +35,13 @@ export function cleanupCommand({ yes = false, ...options }: CleanupOptions): Pro
       return exitCode.ok
     }
     let failed = 0
-    for (const { what, removal } of left) {
+    for (const { subject, removal } of left) {
       const answer = yes ? await cluster.request(removal) : undefined
       const gone = answer?.ok === false && answer.error.kind === "refused" && answer.error.status === 404
       if (answer?.ok === false && !gone) {
         failed++
-        printError(`troupe: ${what} is still there: ${answer.error.message}`)
-      } else print(yes ? `removed: ${what}` : what)
+        printError(`troupe: ${subject} is still there: ${answer.error.message}`)
+      } else print(yes ? `removed: ${subject}` : subject)
     }
     if (!yes) print("\nNothing was changed. With --yes all of this is removed.")
     return yes && failed === 0 ? exitCode.ok : exitCode.failed
@@ -100,7 +100,7 @@ function isHeld(lease: JsonObject): boolean {
 
 const deletion = ({ path, resource, kind }: Collection, object: JsonObject): Leftover => {
   const name = textOf(objectAt(object, "metadata")["name"])
-  return { what: `${kind} ${name}`, removal: { verb: "delete", path: `${path}/${name}`, resource } }
+  return { subject: `${kind} ${name}`, removal: { verb: "delete", path: `${path}/${name}`, resource } }
 }
 
 function conditionsOf(service: JsonObject): readonly Leftover[] {
@@ -110,7 +110,7 @@ function conditionsOf(service: JsonObject): readonly Leftover[] {
   if (ours.length === 0) return []
   return [
     {
-      what: `Service ${textOf(namespace)}/${textOf(name)}: condition ${ours.map(({ type }) => textOf(type)).join(", ")}`,
+      subject: `Service ${textOf(namespace)}/${textOf(name)}: condition ${ours.map(({ type }) => textOf(type)).join(", ")}`,
       removal: {
         verb: "patch",
         path: `/api/v1/namespaces/${textOf(namespace)}/services/${textOf(name)}/status`,
@@ -130,7 +130,7 @@ function taintsOf(node: JsonObject): readonly Leftover[] {
   if (ours.length === 0) return []
   return [
     {
-      what: `Node ${textOf(name)}: taint ${ours.map(({ key }) => textOf(key)).join(", ")}`,
+      subject: `Node ${textOf(name)}: taint ${ours.map(({ key }) => textOf(key)).join(", ")}`,
       removal: {
         verb: "patch",
         path: `/api/v1/nodes/${textOf(name)}`,

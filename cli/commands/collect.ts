@@ -110,7 +110,7 @@ async function collectAll(
   await add(
     collecting,
     "about.json",
-    about(collecting, options, connection, version?.ok ? version.value : undefined, now),
+    describeCollection(collecting, options, connection, version?.ok ? version.value : undefined, now),
   )
   for (const { file, objects } of redacted) await addObjects(collecting, file, objects)
   const all = lists.flatMap(({ objects }) => objects)
@@ -119,16 +119,16 @@ async function collectAll(
   if (cluster && lab === undefined) for (const pod of pods) await addLogs(collecting, cluster, pod)
   if (lab !== undefined) await addLabLogs(collecting, lab)
   const daemons = [
-    ...(options.socket ?? []).map((path) => ({ name: nameOf(path), ways: [socketTransport(path)] })),
+    ...(options.socket ?? []).map((path) => ({ name: nameOf(path), transports: [socketTransport(path)] })),
     ...(lab === undefined ? [] : labDaemons(collecting, lab)),
-    ...(options.local ? [{ name: "local", ways: [tcpTransport("127.0.0.1", 17472)] }] : []),
+    ...(options.local ? [{ name: "local", transports: [tcpTransport("127.0.0.1", 17472)] }] : []),
     ...(cluster && lab === undefined ? pods.filter(({ running }) => running).map(daemonOf(cluster, namespace)) : []),
   ]
   for (const daemon of daemons) await addDaemon(collecting, daemon)
   if (options.local) await addLocal(collecting)
   const { archive, errors } = collecting
   for (const name of archive.counts().leftOut) errors.push(`${name}: left out, the archive has reached --max-size`)
-  const { passedOver } = collecting.scrubber
+  const { skipped: passedOver } = collecting.scrubber
   if (passedOver > 0)
     errors.push(`${passedOver} possible secrets were redacted in place, but not searched for in other files`)
   if (errors.length > 0) await archive.addLast("errors.txt", collecting.scrubber.clean(`${errors.join("\n")}\n`))
@@ -146,7 +146,7 @@ const safe = (name: string): string =>
     .map((part) => part.replaceAll(/[^A-Za-z0-9._@+=-]/g, "_").replace(/^\.+$/, "_"))
     .join("/")
 
-function about(
+function describeCollection(
   { namespace }: CollectContext,
   options: CollectOptions,
   cluster: Cluster | undefined,
@@ -234,7 +234,7 @@ const noting =
 function labDaemons({ errors }: CollectContext, directory: string): readonly CollectTarget[] {
   const sockets = filesIn(directory, ".debug.sock")
   if (sockets.length === 0) errors.push(`daemons: no lab runs in ${directory}`)
-  return sockets.map((file) => ({ name: nameOf(file), ways: [socketTransport(`${directory}/${file}`)] }))
+  return sockets.map((file) => ({ name: nameOf(file), transports: [socketTransport(`${directory}/${file}`)] }))
 }
 
 const nameOf = (path: string): string => (path.split("/").at(-1) ?? path).replace(/(\.debug)?\.sock$/, "")
@@ -255,7 +255,7 @@ const daemonOf =
   (cluster: Cluster, namespace: string) =>
   ({ name, component, healthPort }: DaemonPod): CollectTarget => ({
     name,
-    ways: [
+    transports: [
       portForwardTransport(cluster, namespace, name, healthPort),
       ...(component === "controller" ? [proxyTransport(cluster, namespace, name, healthPort)] : []),
     ],

@@ -82,11 +82,11 @@ function describeReport({ valid, mode, resources, unrendered, findings }: Manife
   return [...findings.map(describeFinding), `${summary}${counts}`].join("\n")
 }
 
-const counting = (n: number, what: string): string => `${n} ${what}${n === 1 ? "" : "s"}`
+const counting = (n: number, noun: string): string => `${n} ${noun}${n === 1 ? "" : "s"}`
 
 function describeFinding({ severity, file, line, object, field, text }: ManifestFinding): string {
-  const where = file === undefined ? "" : `${file}:${line}: `
-  const what = [object, field].filter((part) => part !== undefined).join(", ")
+  const location = file === undefined ? "" : `${file}:${line}: `
+  const noun = [object, field].filter((part) => part !== undefined).join(", ")
   const label = severity === "warning" ? "warning: " : ""
-  return `${where}${label}${what === "" ? "" : `${what}: `}${text.replaceAll("\n", "\n    ")}`
+  return `${location}${label}${noun === "" ? "" : `${noun}: `}${text.replaceAll("\n", "\n    ")}`
 }

@@ -34,8 +34,8 @@ export async function drainCommand(named: string | undefined, options: DrainOpti
     const speaker = onlySpeaker(daemons)
     const action = options.status === true ? "status" : options.undo === true ? "undo" : "drain"
     const initial = await applyAction(speaker, action, options)
-    const isDone = ({ command, fault, done }: DrainStatus) =>
-      action === "undo" ? !command && fault !== "drain-taint" : action === "status" || done
+    const isDone = ({ command, ineligibleReason, done }: DrainStatus) =>
+      action === "undo" ? !command && ineligibleReason !== "drain-taint" : action === "status" || done
     const endMs = performance.now() + timeoutMs
     let status = initial
     while (options.wait === true && !isDone(status) && performance.now() < endMs) {
@@ -81,10 +81,12 @@ async function applyAction(
   if (action === "status" || typeof at === "string") return requestDrain(at, action, force)
   if (!("connect" in at)) throw new UserError("Draining needs a cluster, or --socket with the speaker's debug socket.")
   const before = await requestDrain(at, "status", false)
-  const alone = before.services.filter(({ alone, state }) => alone && state === "announced")
-  if (action === "drain" && alone.length > 0 && !force) {
-    const names = alone.slice(0, 5).map(({ service }) => service)
-    const more = alone.length > names.length ? ` and ${alone.length - names.length} more` : ""
+  const isOnlyCandidate = before.services.filter(
+    ({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced",
+  )
+  if (action === "drain" && isOnlyCandidate.length > 0 && !force) {
+    const names = isOnlyCandidate.slice(0, 5).map(({ service }) => service)
+    const more = isOnlyCandidate.length > names.length ? ` and ${isOnlyCandidate.length - names.length} more` : ""
     throw new UserError(`No other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`)
   }
   await withCluster(options, (cluster) => taintForDrain(cluster, name, action === "drain"))

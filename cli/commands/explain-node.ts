@@ -30,10 +30,10 @@ export async function explainNodeCommand(name: string, options: ExplainNodeOptio
 }
 
 function describeNode({ node, dead, reasons }: DeadNodesStatus["nodes"][number], fences: boolean): string {
-  const why = reasons.join("; ")
-  if (!dead) return `${node} does not count as dead: ${why}`
+  const reason = reasons.join("; ")
+  if (!dead) return `${node} does not count as dead: ${reason}`
   const then = fences
     ? "Its Pods get no requests from Services until it answers again."
     : "Its Pods get requests until Kubernetes detects the failure, after about 40 s. --dead-node-endpoints=fence removes them at once."
-  return `${node} counts as dead${why === "" ? "" : `: ${why}`}\n${then}`
+  return `${node} counts as dead${reason === "" ? "" : `: ${reason}`}\n${then}`
 }

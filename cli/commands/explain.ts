@@ -63,7 +63,7 @@ async function explainOne(
   )
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
   const live = responses.map((one) => ("status" in one ? liveOf(one.status, key) : one))
-  const problem = problemWith(key, { objects, home: installNamespace, loadBalancerClass, statuses })
+  const problem = problemWith(key, { objects, installNamespace, loadBalancerClass, statuses })
   return omitUndefined({
     problem,
     ...explanation,
@@ -73,9 +73,12 @@ async function explainOne(
 }
 
 /** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
-function problemWith(key: string, gathered: Pick<ClusterState, "objects" | "home" | "loadBalancerClass" | "statuses">) {
+function problemWith(
+  key: string,
+  gathered: Pick<ClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
+) {
   const knowledge = buildDiagnosisIndex({ ...gathered, controller: "not-known", silent: new Map(), nowMs: Date.now() })
-  const known = knowledge.about(key)
+  const known = knowledge.getInput(key)
   const found = known && diagnose(known)
   return found?.state === "broken" ? found.line : undefined
 }

@@ -87,7 +87,7 @@ const speakerStates = {
 }
 
 const nodes: Listing = (model, couldRead) =>
-  model.nodes.map(({ name, addresses, speaker: state, fault: ineligibleReason }) => {
+  model.nodes.map(({ name, addresses, speaker: state, problem: ineligibleReason }) => {
     const speaker = speakerStates[state]
     const sessions = couldRead("BGPSessionState") ? model.sessions.filter(({ node }) => node === name) : undefined
     const count = (protocol: "layer2" | "bgp", kind: string) =>

@@ -44,7 +44,7 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
     const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects, installNamespace)
     const context = {
       cluster: "",
-      home: installNamespace,
+      installNamespace,
       loadBalancerClass,
       atMs: Date.now(),
       answering: new Map(),

@@ -38,7 +38,7 @@ export async function historyReplayCommand(files: readonly string[], options: Re
 
 async function fetchRecordings(options: ReplayOptions) {
   return withDaemons(options, async ({ daemons, missing }) => {
-    const { responses, silent } = await fetchHistories(daemons, { about: [], facts: true })
+    const { responses, silent } = await fetchHistories(daemons, { subjects: [], facts: true })
     const recordings = responses.map(
       ({ history: { name, entries } }): Recording => ({ name, entries: parseRecordedEntries(entries) }),
     )
@@ -51,7 +51,7 @@ function replayed({ name, entries }: Recording): ReplayResult {
     return replay(entries)
   } catch (thrown) {
     // The recording comes from an incompatible version, or was edited.
-    const { version } = entries.findLast((entry) => entry.what === "started") ?? { version: "unknown" }
+    const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
     throw new UserError(
       `${name}: cannot read the recorded inputs (written by version ${version}): ${describeSystemError(thrown)}`,
     )
@@ -64,9 +64,9 @@ const rowsOf = ({ by, was, now }: ReplayDifference & { readonly by: string }) =>
 ]
 
 function describeNow(now: ReplayDifference["now"]): string {
-  if ("what" in now && now.what === "unchanged") return `changes nothing${now.reasons ? `: ${now.reasons}` : ""}`
-  if ("what" in now) return describeEntry(now)
+  if ("type" in now && now.type === "unchanged") return `changes nothing${now.reasons ? `: ${now.reasons}` : ""}`
+  if ("type" in now) return describeEntry(now)
   if (now.kind === "release") return "frees its addresses first"
-  const what = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
-  return `requests ${what} from pool ${now.pool}, which the recorded decision did not`
+  const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
+  return `requests ${description} from pool ${now.pool}, which the recorded decision did not`
 }

@@ -33,7 +33,7 @@ export async function historyCommand(target: Target, options: HistoryOptions): P
   return withDaemons(options, async ({ daemons, missing }) => {
     if (daemons.length + missing.length === 0) throw new UserError("No controller or speaker found.")
     // The state at a given time depends on all earlier entries.
-    const { entries, responses, silent, about } = await queryHistories(
+    const { entries, responses, silent, subjects } = await queryHistories(
       names,
       daemons,
       atMs === undefined ? { sinceMs: fromMs } : {},
@@ -44,7 +44,7 @@ export async function historyCommand(target: Target, options: HistoryOptions): P
     else if (entries.length > 0) print(formatEntries(entries))
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
     for (const one of [...missing, ...silent]) printError(`troupe: ${one}`)
-    if (options.follow === true) await printNewEntries(responses, about, options.output)
+    if (options.follow === true) await printNewEntries(responses, subjects, options.output)
     return missing.length + silent.length > 0 ? exitCode.unknown : exitCode.ok
   })
 }
@@ -65,22 +65,22 @@ async function namesOf({ type = "service", name }: Target, options: HistoryOptio
 interface QueryResult extends Histories {
   readonly entries: readonly SourcedEntry[]
   /** The queried names, including the addresses of Services. */
-  readonly about: readonly string[]
+  readonly subjects: readonly string[]
 }
 
 async function queryHistories(
-  about: readonly string[],
+  subjects: readonly string[],
   daemons: readonly Daemon[],
   since: { readonly sinceMs?: number },
 ): Promise<QueryResult> {
-  const first = await fetchHistories(daemons, { about, ...since })
+  const first = await fetchHistories(daemons, { subjects, ...since })
   const entries = mergeHistories(first.responses)
-  const more = [...new Set(about.flatMap((name) => withAddresses(name, entries)))]
-  if (more.length === about.length) return { ...first, entries, about }
-  const second = await fetchHistories(daemons, { about: more, ...since })
+  const more = [...new Set(subjects.flatMap((name) => withAddresses(name, entries)))]
+  if (more.length === subjects.length) return { ...first, entries, subjects }
+  const second = await fetchHistories(daemons, { subjects: more, ...since })
   const all = mergeHistories(second.responses)
-  const relevant = new Set(about.flatMap((name) => filterByService(name, all)))
-  return { ...second, entries: all.filter((entry) => relevant.has(entry)), about: more }
+  const relevant = new Set(subjects.flatMap((name) => filterByService(name, all)))
+  return { ...second, entries: all.filter((entry) => relevant.has(entry)), subjects: more }
 }
 
 function showMoment(

@@ -71,13 +71,13 @@ const titles: Readonly<Record<Impact, string>> = {
 }
 
 export function describeMigration({ installed, findings, ready, next }: MigrationCheck, width = 80): string {
-  const lines = [aboutInstalled(installed)]
-  for (const fate of impacts) {
-    const all = findings.filter((one) => one.fate === fate)
+  const lines = [describeInstallation(installed)]
+  for (const impact of impacts) {
+    const all = findings.filter((one) => one.impact === impact)
     if (all.length === 0) continue
-    lines.push("", titles[fate])
-    for (const { what, text, command } of all) {
-      lines.push(...wrapText(`${what}: ${text}`, width, "  ", "    "))
+    lines.push("", titles[impact])
+    for (const { subject, text, command } of all) {
+      lines.push(...wrapText(`${subject}: ${text}`, width, "  ", "    "))
       if (command !== undefined) lines.push(`      ${command}`)
     }
   }
@@ -89,11 +89,11 @@ export function describeMigration({ installed, findings, ready, next }: Migratio
   return lines.join("\n")
 }
 
-function aboutInstalled(installed: MigrationCheck["installed"]): string {
+function describeInstallation(installed: MigrationCheck["installed"]): string {
   if (installed === undefined) return "There is no MetalLB in this cluster."
   const { version, namespace, by, bgp, isTroupe } = installed
   if (isTroupe) return `Troupe ${version} runs already, in ${namespace}.`
-  const ways = { chart: "its chart without Helm", operator: "its operator", manifests: "manifests" } as const
-  const how = typeof by === "object" ? `Helm release ${by.release}` : ways[by]
-  return `MetalLB ${version} in ${namespace}, installed by ${how}, BGP by ${bgp === "native" ? "the speakers" : bgp}`
+  const installMethods = { chart: "its chart without Helm", operator: "its operator", manifests: "manifests" } as const
+  const method = typeof by === "object" ? `Helm release ${by.release}` : installMethods[by]
+  return `MetalLB ${version} in ${namespace}, installed by ${method}, BGP by ${bgp === "native" ? "the speakers" : bgp}`
 }

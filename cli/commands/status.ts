@@ -63,7 +63,7 @@ async function clusterReport(options: StatusOptions): Promise<Report> {
   const place = await selectCluster(options)
   try {
     const gathered = await withCluster(options, (cluster) =>
-      gather(cluster, place, { home: options.troupeNamespace ?? "metallb-system" }),
+      gather(cluster, place, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
     )
     if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "No speaker found.")
     return { statuses: gathered.statuses, ...clusterChecks(gathered) }

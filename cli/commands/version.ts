@@ -19,7 +19,7 @@ interface Running {
   readonly component: string
   readonly version: string
   /** Nodes of speakers, Pods of controllers. */
-  readonly where: readonly string[]
+  readonly locations: readonly string[]
 }
 
 /** Runs the command and returns its exit code. */
@@ -32,7 +32,7 @@ export async function versionCommand(options: VersionOptions): Promise<number> {
     print(
       table([
         ["troupe", pkg.version],
-        ...daemons.map(({ component, version, where }) => [component, version, where.join(", ")]),
+        ...daemons.map(({ component, version, locations }) => [component, version, locations.join(", ")]),
       ]),
     )
   for (const one of errors) printError(`troupe: ${one}`)
@@ -56,7 +56,7 @@ async function running(options: VersionOptions, errors: string[]): Promise<reado
       const groups = Map.groupBy(all.flat(), ({ component, version }) => `${component} ${version}`)
       return [...groups.values()].flatMap((group) => {
         const [first] = group
-        return first === undefined ? [] : [{ ...first, where: group.flatMap(({ where }) => where) }]
+        return first === undefined ? [] : [{ ...first, locations: group.flatMap(({ locations }) => locations) }]
       })
     })
   } catch (thrown) {
@@ -71,7 +71,7 @@ async function versionOf({ name, component, at }: Daemon, errors: string[]): Pro
     const { version = "unknown", tree } = await fetchActorTree(at)
     const own = tree.children.find(({ kind }) => kind === "controller" || kind === "speaker")
     const kind = component ?? own?.kind ?? "daemon"
-    return [{ component: kind, version, where: name === "" ? [] : [name] }]
+    return [{ component: kind, version, locations: name === "" ? [] : [name] }]
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
     errors.push(thrown.message)

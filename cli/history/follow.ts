@@ -12,7 +12,7 @@ const gatherMs = 200
 
 interface Following {
   /** Names to filter by. */
-  readonly about: readonly string[]
+  readonly subjects: readonly string[]
   /** Called with new entries. */
   readonly onEntries: (responses: HistoryResponse) => void
   /** Called with an error. Returns true to retry. */
@@ -25,7 +25,7 @@ export async function followOne({ daemon, history }: HistoryResponse, on: Follow
   let after = history.next
   const isOver = () => on.stopped?.aborted === true
   while (!isOver()) {
-    const answer = await tryFetchHistory(daemon, { about: on.about, after, waitSeconds })
+    const answer = await tryFetchHistory(daemon, { subjects: on.subjects, after, waitSeconds })
     if (isOver()) return
     if (typeof answer === "string") {
       if (!on.onError(answer)) return
@@ -40,7 +40,7 @@ export async function followOne({ daemon, history }: HistoryResponse, on: Follow
 /** Prints new entries of these daemons until the process ends. */
 export async function printNewEntries(
   responses: readonly HistoryResponse[],
-  about: readonly string[],
+  subjects: readonly string[],
   output: Output,
 ): Promise<void> {
   let gathered: HistoryResponse[] = []
@@ -54,7 +54,7 @@ export async function printNewEntries(
   await Promise.all(
     responses.map((one) =>
       followOne(one, {
-        about,
+        subjects,
         onEntries(more) {
           silent.delete(one.daemon.name)
           if (gathered.length === 0) setTimeout(show, gatherMs)

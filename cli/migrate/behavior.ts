@@ -22,7 +22,7 @@ export interface BehaviorInput {
 /** A rule of the installed MetalLB that Troupe does not have. The versions are from MetalLB's release notes. */
 interface BehaviorChange {
   readonly applies: boolean
-  readonly fate: Impact
+  readonly impact: Impact
   readonly kind: string
   /** The objects that the change affects. */
   readonly names: readonly string[]
@@ -38,7 +38,7 @@ export function* behaviorFindings(input: BehaviorInput): Iterable<MigrationFindi
   const settingsAfter = speaker.after ?? speaker.before
   const before = announcements(input, speaker.before, ignoredLabel)
   const after = announcements(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
-  for (const { applies, fate: impact, kind, names, text } of behaviorChanges(
+  for (const { applies, impact, kind, names, text } of behaviorChanges(
     input,
     before,
     ignoredLabel && !ignoresExcludeLabel(settingsAfter),
@@ -89,42 +89,42 @@ function behaviorChanges(
   return [
     {
       applies: startsExcluding,
-      fate: "first",
+      impact: "first",
       kind: "Node",
       names: namesOf(nodes, ({ labels }) => excludeLabel in labels),
       text: `Your MetalLB ignores the label ${excludeLabel}, and Troupe would not. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
     },
     {
       applies: isOlderThan(installed, "0.13.10"),
-      fate: "first",
+      impact: "first",
       kind: "Node",
       names: namesOf(nodes, ({ networkUnavailable }) => networkUnavailable),
       text: "A node with the condition NetworkUnavailable stops announcing, as since MetalLB 0.13.10.",
     },
     {
       applies: isOlderThan(installed, "0.13.10"),
-      fate: "different",
+      impact: "different",
       kind: "L2Advertisement",
       names: objectNames("L2Advertisement", () => true),
       text: "Virtual interfaces that the ConfigMap metallb-excludel2 lists stop announcing, as since MetalLB 0.13.10.",
     },
     {
       applies: isOlderThan(installed, "0.14.0"),
-      fate: "first",
+      impact: "first",
       kind: "AddressPool",
       names: objectNames("AddressPool", () => true),
       text: "This kind is not read, as since MetalLB 0.14. Replace it with an IPAddressPool and an advertisement.",
     },
     {
       applies: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
-      fate: "different",
+      impact: "different",
       kind: "Node",
       names: objectNames("Node", ({ unschedulable }) => unschedulable === true),
       text: "A cordoned node announces again, as since MetalLB 0.15. Use troupe drain to take a node out.",
     },
     {
       applies: usedFrr && isOlderThan(installed, "0.15.0"),
-      fate: "lost",
+      impact: "lost",
       kind: "BGPPeer",
       names: namesOf(
         peers,
@@ -134,28 +134,28 @@ function behaviorChanges(
     },
     {
       applies: isOlderThan(installed, "0.15.0"),
-      fate: "different",
+      impact: "different",
       kind: "IPAddressPool",
       names: namesOf(pools, ({ spec }) => Object.keys(spec.serviceAllocation ?? {}).join() === "priority"),
       text: "A serviceAllocation without selectors matches every Service, as since MetalLB 0.15.",
     },
     {
       applies: pools.length > 1,
-      fate: "different",
+      impact: "different",
       kind: "IPAddressPool",
       names: namesOf(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
       text: "Released addresses are retained. If only those are left here, a new Service gets an address of the next pool (docs/backup.md).",
     },
     {
       applies: !usedFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),
-      fate: "different",
+      impact: "different",
       kind: "BGPPeer",
       names: namesOf(peers, ({ spec }) => spec.myASN === spec.peerASN),
       text: "Routes without localPref get LOCAL_PREF 100 instead of 0, as in FRR mode. The router prefers upgraded nodes during the rollout.",
     },
     {
       applies: usedFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),
-      fate: "different",
+      impact: "different",
       kind: "BGPPeer",
       names: namesOf(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),
       text: "The default hold time is 90 s instead of 180 s.",

@@ -50,8 +50,8 @@ export function checkMigration(
     ...ofConfiguration(current, installNamespace, kept ?? "native"),
     ...ofServices(current, installNamespace, installed?.loadBalancerClass ?? ""),
   ]
-  const findings = found.toSorted((a, b) => impacts.indexOf(a.fate) - impacts.indexOf(b.fate))
-  const ready = findings.every(({ fate: impact }) => impact !== "first" && impact !== "lost")
+  const findings = found.toSorted((a, b) => impacts.indexOf(a.impact) - impacts.indexOf(b.impact))
+  const ready = findings.every(({ impact }) => impact !== "first" && impact !== "lost")
   return omitUndefined({ installed, findings, ready, next: nextStep(installed, release, installNamespace, version) })
 }
 

@@ -79,15 +79,15 @@ function valuesOf(text: string): readonly unknown[] {
 }
 
 /** Parses YAML without source excerpts in errors, because they may contain a password. */
-const valueOf = (text: string, what: string, schema: "failsafe"): unknown =>
-  valueIn(parseDocument(text, { prettyErrors: false, merge: true, schema }), what)
+const valueOf = (text: string, subject: string, schema: "failsafe"): unknown =>
+  valueIn(parseDocument(text, { prettyErrors: false, merge: true, schema }), subject)
 
-function valueIn(document: Document, what: string): unknown {
+function valueIn(document: Document, subject: string): unknown {
   const [syntaxError] = document.errors
-  if (syntaxError) throw new ConversionError(`${what} is not YAML: ${syntaxError.message.split("\n")[0] ?? ""}`)
+  if (syntaxError) throw new ConversionError(`${subject} is not YAML: ${syntaxError.message.split("\n")[0] ?? ""}`)
   try {
     return document.toJS({ maxAliasCount: 1000 })
   } catch {
-    throw new ConversionError(`${what} has too many YAML aliases`)
+    throw new ConversionError(`${subject} has too many YAML aliases`)
   }
 }

@@ -8,14 +8,14 @@ export const impacts = ["first", "lost", "ignored", "different", "unknown", "sam
 export type Impact = (typeof impacts)[number]
 
 export interface MigrationFinding {
-  readonly fate: Impact
+  readonly impact: Impact
   /** `ConfigMap metallb-system/bgpextras`, `value speaker.frr.enabled`. */
-  readonly what: string
+  readonly subject: string
   /** The explanation, in one or two sentences. */
   readonly text: string
   /** A command or Helm option that resolves the finding. */
   readonly command?: string
 }
 
-export const finding = (impact: Impact, what: string, text: string, command?: string): MigrationFinding =>
-  omitUndefined({ fate: impact, what, text, command })
+export const finding = (impact: Impact, subject: string, text: string, command?: string): MigrationFinding =>
+  omitUndefined({ impact, subject, text, command })

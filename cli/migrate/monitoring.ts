@@ -34,10 +34,10 @@ export function* scrapeFindings(
   const endpointOf = (all: JsonObject, defaultPort: string) =>
     `${textOf(all["prometheus.io/scheme"]) || "http"} port ${textOf(all["prometheus.io/port"]) || defaultPort}`
   const [from, to, served] = [endpointOf(annotations, oldPort), endpointOf(next, port), `https port ${port}`]
-  const what = `${component} scrape annotations`
-  if (to !== served) yield finding("first", what, `They point to ${to}. Change them to ${served}.`)
-  else if (from === to) yield finding("same", what, `They point to ${to}.`)
-  else yield finding("different", what, `They change from ${from} to ${to}.`)
+  const subject = `${component} scrape annotations`
+  if (to !== served) yield finding("first", subject, `They point to ${to}. Change them to ${served}.`)
+  else if (from === to) yield finding("same", subject, `They point to ${to}.`)
+  else yield finding("different", subject, `They change from ${from} to ${to}.`)
 }
 
 /** The `metallb_` metrics that Troupe exports. */

@@ -92,8 +92,8 @@ export class LegacySection {
     return this.path === "" ? key : `${this.path}.${key}`
   }
 
-  #must(key: string, what: string): ConversionError {
-    return new ConversionError(`${this.#at(key)} must be ${what}`)
+  #must(key: string, expectation: string): ConversionError {
+    return new ConversionError(`${this.#at(key)} must be ${expectation}`)
   }
 }
 

@@ -85,11 +85,11 @@ function holdTime(text: string): string {
 const keepaliveTime = (text: string): string | undefined =>
   text === "" ? undefined : formatDuration(wholeSeconds("keepalive", text) * 1000)
 
-function wholeSeconds(what: string, text: string): number {
+function wholeSeconds(subject: string, text: string): number {
   const ms = parseDurationMs(text)
   if (ms === undefined) {
     const inner = `time: invalid duration ${quote(text)}`
-    throw new ConversionError(`invalid ${what} time ${quote(text)}: ${inner}`)
+    throw new ConversionError(`invalid ${subject} time ${quote(text)}: ${inner}`)
   }
   return Math.trunc(ms / 1000)
 }

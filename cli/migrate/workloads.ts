@@ -72,7 +72,7 @@ export function* settingFindings(
     const next = effectiveValue(component, after, setting)
     const isFlag = setting.startsWith("--")
     // The value of an unknown variable may be a credential.
-    const what = isFlag
+    const subject = isFlag
       ? `${component} flag ${setting}${value === "true" ? "" : `=${value}`}`
       : `${component} variable ${setting}`
     const change =
@@ -81,19 +81,19 @@ export function* settingFindings(
         : isFlag
           ? `It becomes ${next}.`
           : "Its value changes."
-    if (isFlag && findFlag(component, setting) === undefined) yield finding("lost", what, "Troupe has no such flag.")
+    if (isFlag && findFlag(component, setting) === undefined) yield finding("lost", subject, "Troupe has no such flag.")
     else if (next === value) unchanged++
-    else if (harmlessSettings.test(setting)) yield finding("different", what, change)
+    else if (harmlessSettings.test(setting)) yield finding("different", subject, change)
     else if (release === undefined)
-      yield finding("first", what, `${change} Set it in Troupe's manifests before you apply them.`)
-    else if (!isFlag) yield finding("first", what, `${change} Set it again after the upgrade.`)
+      yield finding("first", subject, `${change} Set it in Troupe's manifests before you apply them.`)
+    else if (!isFlag) yield finding("first", subject, `${change} Set it again after the upgrade.`)
     else {
       const key = valueKeys(component)[setting]
       const option =
         key === undefined
           ? setOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`)
           : setOption(release, key, value)
-      yield finding("first", what, `${change} To keep it, add this option to the upgrade:`, option)
+      yield finding("first", subject, `${change} To keep it, add this option to the upgrade:`, option)
     }
   }
   if (after.has("--ml-labels") && !before.has("--ml-labels"))

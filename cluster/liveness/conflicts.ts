@@ -97,7 +97,7 @@ export class Conflicts {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.stateOf(ip) === "taken"
     // A peer that still pings, but never acks, cannot receive.
-    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.seenMs > pauseToleranceMs) {
+    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > pauseToleranceMs) {
       peer.isFiltered = true
       this.#ownership.evaluateAll()
     }
@@ -134,12 +134,12 @@ export class Conflicts {
     }
     if (nowMs - dispute.reportedMs < defendIntervalMs) return
     dispute.reportedMs = nowMs
-    host.report({ what: "contested", ip, by, mac, defended })
+    host.report({ kind: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
     // A better candidate may just have restarted. If the split lasts, this node yields and reports it then.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
-    host.report({ what: "split-brain", ip, node: by, mac })
+    host.report({ kind: "split-brain", ip, node: by, mac })
   }
 
   /** A host outside the cluster uses the address (RFC 5227 §2.4). */
@@ -150,10 +150,10 @@ export class Conflicts {
       dispute.defendedMs = nowMs
       dispute.defences = 0
       host.announce(ip, "once")
-      host.report({ what: "conflict", ip, mac, answer: "defended" })
+      host.report({ kind: "conflict", ip, mac, answer: "defended" })
     } else if (config.conflictPolicy === "cease") {
       this.#ownership.setCeased(ip, true)
-      host.report({ what: "conflict", ip, mac, answer: "ceased" })
+      host.report({ kind: "conflict", ip, mac, answer: "ceased" })
     }
   }
 

@@ -137,7 +137,7 @@ export class Detector {
     const lateMs = nowMs - this.dueMs
     if (lateMs > maxTimerLagMs && this.#ring.length > 0) {
       counts.pauses++
-      host.report({ what: "paused", lateMs })
+      host.report({ kind: "paused", lateMs })
       this.#resetSuspicions()
     }
     if (nowMs >= this.#nextRoundMs) this.#round(nowMs)
@@ -154,7 +154,7 @@ export class Detector {
     const peer = this.#peer(message.from)
     if (message.kind === "ping") this.#acknowledge(message, peer)
     if (peer === undefined) return
-    peer.seenMs = this.#context.host.nowMs()
+    peer.lastSeenMs = this.#context.host.nowMs()
     if (message.kind === "ack") return this.#onAck(peer, message)
     const isNew = peer.mac === undefined
     if (isNew || peer.failure !== undefined || (peer.suspicion?.pings ?? 0) > 1) peer.mac = message.mac
@@ -406,7 +406,7 @@ export class Detector {
 
   #publishNodes(): void {
     const silent = this.#subjects.filter((peer) => peer.cause !== undefined)
-    this.#context.host.onNodesChange({ heard: this.responsive, silent: silent.map(({ name }) => name) })
+    this.#context.host.onNodesChange({ responsive: this.responsive, silent: silent.map(({ name }) => name) })
   }
 
   #send(kind: Heartbeat["kind"], mac: string | undefined, fields: Partial<Heartbeat>): void {

@@ -18,7 +18,7 @@ interface Active {
   readonly state: "own" | "taken"
   announcedMs: number
   /** Another member that also answers for the address. */
-  rival?: { readonly name: string; readonly sinceMs: number }
+  competitor?: { readonly name: string; readonly sinceMs: number }
 }
 
 interface HandOver {
@@ -218,7 +218,7 @@ export class Ownership {
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0) this.#detector.mutedUntilMs = nowMs + handOverTimeoutMs.standby
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
-        else host.report({ what: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
+        else host.report({ kind: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
       }
     }
   }
@@ -274,7 +274,7 @@ export class Ownership {
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
-    host.report({ what: "taken-over", ip, from, cause, reasons })
+    host.report({ kind: "taken-over", ip, from, cause, reasons })
   }
 
   /** Make before break: this node stops announcing, and answers until the new owner does. */
@@ -302,11 +302,11 @@ export class Ownership {
     if (ours === "first" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
     if (ours === "disputed") {
-      if (entry.rival?.name !== from || nowMs - entry.rival.sinceMs > defendIntervalMs) {
-        entry.rival = { name: from, sinceMs: nowMs }
-        host.report({ what: "contested", ip, by: from, mac, defended: false })
+      if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > defendIntervalMs) {
+        entry.competitor = { name: from, sinceMs: nowMs }
+        host.report({ kind: "contested", ip, by: from, mac, defended: false })
       }
-      if (nowMs - entry.rival.sinceMs < gossipDelayMs) return true
+      if (nowMs - entry.competitor.sinceMs < gossipDelayMs) return true
     }
     this.#set(ip, { state: "yielded", holder: from, sinceMs: nowMs })
     this.#reportYield(ip, from, mac)
@@ -321,9 +321,9 @@ export class Ownership {
     return isReleased ? "released" : "none"
   }
 
-  #rank({ role, ahead, aheadIfGossipIsLate }: RankedAddress, peer: string): "second" | "disputed" | "first" {
+  #rank({ role, ahead, aheadWithStaleGossip }: RankedAddress, peer: string): "second" | "disputed" | "first" {
     if (ahead.includes(peer)) return "second"
-    return role !== "own" || aheadIfGossipIsLate?.includes(peer) === true ? "disputed" : "first"
+    return role !== "own" || aheadWithStaleGossip?.includes(peer) === true ? "disputed" : "first"
   }
 
   #isReachable(name: string): boolean {
@@ -333,7 +333,7 @@ export class Ownership {
 
   #reportYield(ip: Ip, to: string, mac: string): void {
     this.#context.counts.yields++
-    this.#context.host.report({ what: "yielded", ip, to, mac })
+    this.#context.host.report({ kind: "yielded", ip, to, mac })
   }
 
   #reportSplit({ ip, role }: RankedAddress, entry: Entry & { state: "yielded" }, mac: string): void {
@@ -342,7 +342,7 @@ export class Ownership {
     entry.isReported = true
     if (role !== "own") return
     counts.splits++
-    host.report({ what: "split-brain", ip, node: entry.holder, mac })
+    host.report({ kind: "split-brain", ip, node: entry.holder, mac })
   }
 
   #set(ip: Ip, entry: Entry | undefined): void {

@@ -32,7 +32,7 @@ export class Peer {
   /** Undefined until a heartbeat of the peer has been seen. */
   mac: string | undefined
   /** When any heartbeat of the peer last arrived. This shows that they are not filtered, but not that it is alive. */
-  seenMs = -Infinity
+  lastSeenMs = -Infinity
   pingedMs = -Infinity
   /** Send time of the newest ping that the peer has acknowledged. */
   ackedMs = -Infinity

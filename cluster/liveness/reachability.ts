@@ -8,7 +8,7 @@ export interface ReachabilityResult {
   /** Addresses whose owner answers heartbeats but not ARP or NDP, each with the owner's name. */
   readonly addresses: ReadonlyMap<Ip, string>
   /** Members whose replies arrive on this segment. */
-  readonly heard: ReadonlySet<string>
+  readonly responsive: ReadonlySet<string>
 }
 
 /** An address is reported after this many unanswered requests, over at least `reportAfterMs`. */
@@ -38,14 +38,14 @@ export class Reachability {
     const nowMs = this.#context.host.nowMs()
     const subject = this.#subject
     if (subject === undefined || nowMs - subject.sampledMs > reportAfterMs)
-      return { addresses: new Map(), heard: new Set() }
+      return { addresses: new Map(), responsive: new Set() }
     const isSilent = subject.misses >= minMisses
     const lost = this.#unanswered
       .entries()
       .filter(([, { sinceMs, misses }]) => nowMs - sinceMs >= reportAfterMs && (isSilent || misses >= minMisses))
     return {
       addresses: new Map(lost.map(([ip]) => [ip, subject.name])),
-      heard: new Set(isSilent ? [] : [subject.name]),
+      responsive: new Set(isSilent ? [] : [subject.name]),
     }
   }
 

@@ -53,7 +53,7 @@ export class Segment {
     return this.#ownership.answering
   }
 
-  get unheard(): ReachabilityResult {
+  get reachability(): ReachabilityResult {
     return this.#reachability.result
   }
 

@@ -36,7 +36,7 @@ export interface RankedAddress {
   /** Nodes of `ahead` that announce the address only on interfaces with other names. */
   readonly elsewhere?: readonly string[]
   /** Nodes that outrank this one unless a `sticky` claim or a drain, which travel by gossip, is counted. */
-  readonly aheadIfGossipIsLate?: readonly string[]
+  readonly aheadWithStaleGossip?: readonly string[]
 }
 
 /** An ARP reply, an ARP announcement or a Neighbor Advertisement. Any host can send one. */
@@ -62,7 +62,7 @@ export interface SegmentHost {
   /** Returns the time of this node's next free reachability check. All its segments share one schedule. */
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited advertisement: once, or repeated as for a new address. */
-  announce(ip: Ip, how: "burst" | "once"): void
+  announce(ip: Ip, mode: "burst" | "once"): void
   /** Returns false if the address lies in the subnet of another interface and not in a subnet of this one. */
   isOnLink(ip: Ip): boolean
   /** Signals that `Segment.answering` has changed. */
@@ -73,7 +73,7 @@ export interface SegmentHost {
 
 /** The nodes that this node monitors: those that answer heartbeats, and those that have stopped. */
 export interface MonitoredNodes {
-  readonly heard: readonly string[]
+  readonly responsive: readonly string[]
   readonly silent: readonly string[]
 }
 
@@ -124,26 +124,26 @@ export const noLivenessCounts: LivenessCounts = {
 /** An event for logs, Events and the history. */
 export type LivenessEvent =
   | {
-      readonly what: "taken-over"
+      readonly kind: "taken-over"
       readonly ip: Ip
       readonly from: string
       readonly cause: Cause
       /** The evidence, as short statements. */
       readonly reasons: readonly string[]
     }
-  | { readonly what: "yielded"; readonly ip: Ip; readonly to: string; readonly mac: string }
+  | { readonly kind: "yielded"; readonly ip: Ip; readonly to: string; readonly mac: string }
   /** Another member announces an address that this node leads. */
   | {
-      readonly what: "contested"
+      readonly kind: "contested"
       readonly ip: Ip
       readonly by: string
       readonly mac: string
       readonly defended: boolean
     }
   /** Gossip says that the member is dead, but the member answers for the address. */
-  | { readonly what: "split-brain"; readonly ip: Ip; readonly node: string; readonly mac: string }
+  | { readonly kind: "split-brain"; readonly ip: Ip; readonly node: string; readonly mac: string }
   | {
-      readonly what: "conflict"
+      readonly kind: "conflict"
       readonly ip: Ip
       readonly mac: string
       readonly answer: "defended" | "waited" | "ceased"
@@ -152,10 +152,10 @@ export type LivenessEvent =
    * This node has stopped answering for an address that another node leads: that node has started, or the hand-over timed out.
    */
   | {
-      readonly what: "handed-over"
+      readonly kind: "handed-over"
       readonly ip: Ip
       readonly to?: string
       readonly mac?: string
       readonly afterMs: number
     }
-  | { readonly what: "paused"; readonly lateMs: number }
+  | { readonly kind: "paused"; readonly lateMs: number }

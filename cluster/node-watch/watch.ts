@@ -11,22 +11,22 @@ export interface NodeWatch {
   readonly silentSinceMs: ReadonlyMap<string, number>
   readonly probedAllMs: number
   /** The nodes that answer layer 2 heartbeats. They are probed rarely. */
-  readonly heard: ReadonlySet<string>
+  readonly responsive: ReadonlySet<string>
 }
 
 /** The next round of probes. */
 export interface ProbeRound {
   readonly nodes: readonly string[]
   /** Probe twice, on several ports, and through other speakers. */
-  readonly thorough: boolean
+  readonly isThorough: boolean
   readonly inMs: number
 }
 
 /** The results of a round of probes. */
 export interface ProbeRoundResult {
-  readonly questions: ProbeRound
+  readonly probeRound: ProbeRound
   readonly answered: ReadonlySet<string>
-  readonly askedMs: number
+  readonly requestedAtMs: number
   readonly nowMs: number
 }
 
@@ -68,7 +68,7 @@ export const initialNodeWatch: NodeWatch = {
   answeredMs: new Map(),
   silentSinceMs: new Map(),
   probedAllMs: Number.NEGATIVE_INFINITY,
-  heard: new Set(),
+  responsive: new Set(),
 }
 
 /**
@@ -102,58 +102,58 @@ export function withNodes(
 /** Applies the state of layer 2 heartbeats. A node that has just stopped answering starts a thorough round at once. */
 export function applyHeartbeats(
   before: NodeWatch,
-  { heard, silent }: { readonly heard: readonly string[]; readonly silent: readonly string[] },
+  { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,
 ): { readonly watch: NodeWatch; readonly next: ProbeRound } {
-  const watch = { ...before, heard: new Set(heard) }
-  const fellSilent = silent.some((name) => before.heard.has(name) && before.answeredMs.has(name))
+  const watch = { ...before, responsive: new Set(responsive) }
+  const fellSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
   return { watch, next: fellSilent ? immediateRound(watch) : nextProbeRound(watch, nowMs) }
 }
 
 const immediateRound = ({ others }: NodeWatch): ProbeRound => ({
   nodes: others.slice(0, maxProbed),
-  thorough: true,
+  isThorough: true,
   inMs: 0,
 })
 
 /** Returns the nodes to probe next, and the delay. */
 export function nextProbeRound(watch: NodeWatch, nowMs: number): ProbeRound {
-  const { others, answeredMs, silentSinceMs, probedAllMs, heard } = watch
+  const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = watch
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
     if (silentSinceMs.values().some((sinceMs) => nowMs - sinceMs < newSilence.forMs))
       return { ...immediateRound(watch), inMs: newSilence.pauseMs }
     const recent = [...silentSinceMs.values()].some((sinceMs) => nowMs - sinceMs < longSilentMs)
-    return { nodes: all, thorough: true, inMs: recent ? whileSilentMs : rarelyMs }
+    return { nodes: all, isThorough: true, inMs: recent ? whileSilentMs : rarelyMs }
   }
   const watched = others.slice(0, watchedNodes)
   const soonMs = nowMs + perNodeMs * Math.max(1, watched.length)
   const dueMs = (name: string) =>
-    heard.has(name) ? (answeredMs.get(name) ?? Number.POSITIVE_INFINITY) + withHeartbeatsEveryMs : soonMs
+    responsive.has(name) ? (answeredMs.get(name) ?? Number.POSITIVE_INFINITY) + withHeartbeatsEveryMs : soonMs
   const allDueMs = probedAllMs + allEveryMs
   const atMs = Math.max(soonMs, Math.min(allDueMs, ...watched.map(dueMs)))
   const nodes = atMs >= allDueMs ? all : watched.filter((name) => dueMs(name) <= atMs)
-  return { nodes, thorough: false, inMs: atMs - nowMs }
+  return { nodes, isThorough: false, inMs: atMs - nowMs }
 }
 
 /** Applies the results of a round. If `silence` is returned, it must be reported now. */
 export function applyProbeResults(
   before: NodeWatch,
-  { questions, answered, askedMs, nowMs }: ProbeRoundResult,
+  { probeRound, answered, requestedAtMs, nowMs }: ProbeRoundResult,
 ): { readonly watch: NodeWatch; readonly next: ProbeRound; readonly silence?: Silence } {
-  const { nodes, thorough } = questions
+  const { nodes, isThorough } = probeRound
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
-  const heldUp = nowMs - askedMs > nodeProbeTimeoutMs + heldUpMs
+  const heldUp = nowMs - requestedAtMs > nodeProbeTimeoutMs + heldUpMs
   const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node))
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
-  if (!thorough || heldUp) {
+  if (!isThorough || heldUp) {
     // Only a thorough round that ended in time is reported, so a newly silent node starts one at once.
     const isNews = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: isNews ? immediateRound(watch) : nextProbeRound(watch, nowMs) }
   }
-  const silentSinceMs = new Map(silent.map((node) => [node, before.silentSinceMs.get(node) ?? askedMs]))
+  const silentSinceMs = new Map(silent.map((node) => [node, before.silentSinceMs.get(node) ?? requestedAtMs]))
   const after = { ...watch, silentSinceMs }
   const next = nextProbeRound(after, nowMs)
   if (silent.length === 0 && before.silentSinceMs.size === 0) return { watch: after, next }

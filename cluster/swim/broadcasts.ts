@@ -9,7 +9,7 @@ export interface Broadcast {
   /** Increases with each queued broadcast. */
   readonly order: number
   /** This node's leave message. The leave completes when it has been sent. */
-  readonly farewell: boolean
+  readonly isLeave: boolean
   /** True if the message declares another node suspect or dead. */
   readonly accuses: boolean
 }

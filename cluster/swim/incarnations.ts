@@ -15,31 +15,31 @@ const burst = 1000
 /** Headroom that ensures other members accept this node's refutation. */
 const reserve = 500
 
-const stepsNow = ({ leeway }: Node, nowMs: number): number =>
-  Math.min(burst, leeway.steps + ((nowMs - leeway.atMs) / 1000) * perSecond)
+const stepsNow = ({ incarnationBudget }: Node, nowMs: number): number =>
+  Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /** Returns the node's remaining budget after its incarnation has risen to `incarnation`. */
-export function leewayAfter(known: Node | undefined, incarnation: number, nowMs: number): IncarnationBudget {
+export function spendIncarnationBudget(known: Node | undefined, incarnation: number, nowMs: number): IncarnationBudget {
   const full: IncarnationBudget = { steps: burst, atMs: nowMs }
-  if (!known || incarnation <= known.incarnation) return known?.leeway ?? full
+  if (!known || incarnation <= known.incarnation) return known?.incarnationBudget ?? full
   const steps = stepsNow(known, nowMs) - (incarnation - known.incarnation)
   return steps < 0 ? full : { steps, atMs: nowMs }
 }
 
 /**
- * Returns the highest acceptable incarnation of a node. `vouched`: the message came over a stream that we opened, from
+ * Returns the highest acceptable incarnation of a node. `isVerified`: the message came over a stream that we opened, from
  * that node itself or, for our own incarnation, from a configured peer.
  */
 export function maxAcceptedIncarnation(
   { name: self }: Pick<State, "name">,
   name: string,
   known: Node | undefined,
-  vouched: boolean,
+  isVerified: boolean,
   nowMs: number,
 ): number {
   const isSelf = name === self
-  if (vouched && !isSelf) return maxIncarnation
+  if (isVerified && !isSelf) return maxIncarnation
   if (!known) return halfWay
   const near = known.incarnation + Math.max(0, stepsNow(known, nowMs) - (isSelf ? reserve : 0))
-  return Math.min(maxIncarnation, vouched ? Math.max(near, halfWay) : near)
+  return Math.min(maxIncarnation, isVerified ? Math.max(near, halfWay) : near)
 }

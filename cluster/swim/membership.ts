@@ -9,7 +9,7 @@ import {
 import { limits, versionBytes } from "../../protocols/memberlist/numbers.ts"
 import { expectedConfirmations, remainingSuspicionMs, suspicionSpan } from "./formulas.ts"
 import { adjustHealthScore } from "./health.ts"
-import { maxAcceptedIncarnation, maxIncarnation, leewayAfter } from "./incarnations.ts"
+import { maxAcceptedIncarnation, maxIncarnation, spendIncarnationBudget } from "./incarnations.ts"
 import { addressText, type Endpoint, endpointOf, isMember, machineLimits, type Node } from "./state.ts"
 import { endLeave, ownAddress, rejectMessage, setTimer, type StepContext, wireStates } from "./step-context.ts"
 
@@ -18,8 +18,8 @@ import { endLeave, ownAddress, rejectMessage, setTimer, type StepContext, wireSt
  * dead overrides suspect, and suspect overrides alive.
  */
 
-/** Applies an alive message. `bootstrap`: this node generated it. For `vouched`, see `incarnations.ts`. */
-export function onAlive(context: StepContext, message: Alive, { bootstrap = false, vouched = false } = {}): void {
+/** Applies an alive message. `bootstrap`: this node generated it. For `isVerified`, see `incarnations.ts`. */
+export function onAlive(context: StepContext, message: Alive, { bootstrap = false, isVerified = false } = {}): void {
   const { draft } = context
   const port = message.port === 0 ? draft.advertise.port : message.port
   const isSelf = message.node === draft.name
@@ -32,7 +32,7 @@ export function onAlive(context: StepContext, message: Alive, { bootstrap = fals
   const [pmin = 0, pmax = 0] = vsn
   if (pmin === 0 || pmax === 0 || pmin > pmax) return rejectMessage(context, "bad-versions", message.node)
 
-  if (!bootstrap && !isPlausible(context, message, vouched)) return
+  if (!bootstrap && !isPlausible(context, message, isVerified)) return
   const known = draft.nodes.get(message.node) ?? admit(context, message, addr, port, vsn)
   if (!known) return rejectMessage(context, "table-full", message.node)
   const moved = !sameBytes(known.addr, addr) || known.port !== port
@@ -58,10 +58,10 @@ export function onAlive(context: StepContext, message: Alive, { bootstrap = fals
   else if (!sameBytes(known.meta, meta)) announce(context, "update", node)
 }
 
-export function onSuspect(context: StepContext, message: Suspect, vouched = false): void {
+export function onSuspect(context: StepContext, message: Suspect, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
-  if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, vouched)) return
+  if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
   if (draft.suspicions.has(message.node)) {
     if (confirm(context, message)) broadcast(context, message.node, message)
     return
@@ -74,10 +74,10 @@ export function onSuspect(context: StepContext, message: Suspect, vouched = fals
 }
 
 /** Applies a dead message. One sent by the node itself means that it has left. */
-export function onDead(context: StepContext, message: Dead, vouched = false): void {
+export function onDead(context: StepContext, message: Dead, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
-  if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, vouched)) return
+  if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
   dropSuspicion(context, message.node)
   if (!isMember(known)) return
   const isSelf = message.node === draft.name
@@ -89,7 +89,7 @@ export function onDead(context: StepContext, message: Dead, vouched = false): vo
   announce(context, "leave", node)
 }
 
-function isPlausible(context: StepContext, message: Alive | Suspect | Dead, vouched: boolean): boolean {
+function isPlausible(context: StepContext, message: Alive | Suspect | Dead, isVerified: boolean): boolean {
   const { draft, nowMs } = context
   const { node, incarnation } = message
   // A compressed packet can hold a name of a megabyte, which would be stored and gossiped.
@@ -97,9 +97,9 @@ function isPlausible(context: StepContext, message: Alive | Suspect | Dead, vouc
     rejectMessage(context, "name-too-long", node)
     return false
   }
-  if (incarnation <= maxAcceptedIncarnation(draft, node, draft.nodes.get(node), vouched, nowMs)) return true
+  if (incarnation <= maxAcceptedIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs)) return true
   const detail = `${message.kind} message for ${node} has the implausible incarnation ${incarnation}`
-  context.effects.push({ kind: "refused", what: "incarnation-too-high", detail, node })
+  context.effects.push({ kind: "refused", reason: "incarnation-too-high", detail, node })
   return false
 }
 
@@ -112,17 +112,17 @@ export function mergeRemoteState(context: StepContext, nodes: readonly PushPullN
   const isRemote = ({ address, port }: Endpoint): boolean => address === remote?.address && port === remote.port
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
-    const vouched = name === self ? isConfiguredPeer : isRemote(endpointOf({ addr: addr ?? new Uint8Array(), port }))
+    const isVerified = name === self ? isConfiguredPeer : isRemote(endpointOf({ addr: addr ?? new Uint8Array(), port }))
     switch (wireStates[state]) {
       case "alive":
-        onAlive(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { vouched })
+        onAlive(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
         break
       case "left":
-        onDead(context, { kind: "dead", node: name, from: name, incarnation }, vouched)
+        onDead(context, { kind: "dead", node: name, from: name, incarnation }, isVerified)
         break
       case "suspect":
       case "dead":
-        onSuspect(context, { kind: "suspect", node: name, from: self, incarnation }, vouched)
+        onSuspect(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
         break
       case undefined:
         rejectMessage(context, "unexpected-message", `state ${state} of ${name}`)
@@ -192,7 +192,7 @@ function admit(
 ): Node | undefined {
   const { draft, random } = context
   const place = draft.ring.length
-  if (place >= Math.min(machineLimits.nodes, machineLimits.strangers + 2 * draft.peers.length)) return undefined
+  if (place >= Math.min(machineLimits.nodes, machineLimits.unknownMembers + 2 * draft.peers.length)) return undefined
   const node = { name, addr, port, meta, vsn, incarnation: 0, state: "dead" as const, changedMs: -Infinity }
   const swap = place === 0 ? 0 : random.u32() % place
   draft.ring.push(name)
@@ -204,16 +204,16 @@ function admit(
   return put(context, node)
 }
 
-function put(context: StepContext, update: Omit<Node, "leeway">): Node {
+function put(context: StepContext, update: Omit<Node, "incarnationBudget">): Node {
   const before = context.draft.nodes.get(update.name)
-  const node: Node = { ...update, leeway: leewayAfter(before, update.incarnation, context.nowMs) }
+  const node: Node = { ...update, incarnationBudget: spendIncarnationBudget(before, update.incarnation, context.nowMs) }
   context.draft.nodes.set(node.name, node)
-  const seen =
+  const observed =
     before?.state === node.state &&
     before.port === node.port &&
     sameBytes(before.addr, node.addr) &&
     sameBytes(before.meta, node.meta)
-  if (!seen && context.effects.at(-1)?.kind !== "members-changed") context.effects.push({ kind: "members-changed" })
+  if (!observed && context.effects.at(-1)?.kind !== "members-changed") context.effects.push({ kind: "members-changed" })
   return node
 }
 
@@ -221,13 +221,13 @@ function announce(context: StepContext, event: "join" | "leave" | "update", node
   context.effects.push({ kind: "member-event", event, node })
 }
 
-function broadcast(context: StepContext, key: string, message: PacketMessage, farewell = false): void {
+function broadcast(context: StepContext, key: string, message: PacketMessage, isLeave = false): void {
   const { draft } = context
   const at = draft.queue.findIndex((waiting) => waiting.key === key)
   const [replaced] = at < 0 ? [] : draft.queue.splice(at, 1)
   const accuses = message.kind === "suspect" || (message.kind === "dead" && message.from !== message.node)
-  draft.queue.push({ key, bytes: encodeMessage(message), transmits: 0, order: ++draft.queued, farewell, accuses })
-  if (replaced?.farewell) endLeave(context, true)
+  draft.queue.push({ key, bytes: encodeMessage(message), transmits: 0, order: ++draft.queued, isLeave, accuses })
+  if (replaced?.isLeave) endLeave(context, true)
 }
 
 function beginSuspicion(context: StepContext, message: Suspect): void {

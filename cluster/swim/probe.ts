@@ -30,7 +30,7 @@ export function probeTick(context: StepContext): void {
   const late = Math.max(0, nowMs - draft.nextProbeMs)
   draft.nextProbeMs += (Math.floor(late / probeIntervalMs) + 1) * probeIntervalMs
   setTimer(context, "probe", draft.nextProbeMs - nowMs)
-  if (draft.probe) draft.probeOwed = true
+  if (draft.probe) draft.isProbeDue = true
   else probeNext(context)
 }
 
@@ -126,8 +126,8 @@ function endProbe(context: StepContext, scoreChange: number): void {
   adjustHealthScore(context, scoreChange)
   draft.probe = undefined
   for (const timer of ["probe-timeout", "probe-deadline"]) context.effects.push({ kind: "cancel-timer", timer })
-  if (!draft.probeOwed) return
-  draft.probeOwed = false
+  if (!draft.isProbeDue) return
+  draft.isProbeDue = false
   probeNext(context)
 }
 

@@ -30,7 +30,7 @@ export interface Node {
   readonly meta: Uint8Array | undefined
   readonly vsn: Uint8Array
   readonly incarnation: number
-  readonly leeway: IncarnationBudget
+  readonly incarnationBudget: IncarnationBudget
   readonly state: Member["state"]
   readonly changedMs: number
 }
@@ -113,7 +113,7 @@ export interface State extends MachineConfig {
   readonly probe: Probe | undefined
   readonly nextProbeMs: number
   /** True if a probe became due while the previous one was running. The next one then starts at once. */
-  readonly probeOwed: boolean
+  readonly isProbeDue: boolean
   readonly relays: ReadonlyMap<number, Relay>
   /** The IDs of pending verifications, by ping sequence number. */
   readonly verifications: ReadonlyMap<number, string>
@@ -191,7 +191,7 @@ export type Effect =
       readonly joined: number
       readonly errors: readonly string[]
     }
-  | { readonly kind: "refused"; readonly what: GossipRejection; readonly detail: string; readonly node?: string }
+  | { readonly kind: "refused"; readonly reason: GossipRejection; readonly detail: string; readonly node?: string }
   | { readonly kind: "late-success"; readonly node: string }
   | { readonly kind: "verified"; readonly id: string; readonly outcome: "alive" | "silent" | "unknown" }
   /** The leave message was sent. `complete` is false if the timeout expired before its last retransmission. */
@@ -200,7 +200,7 @@ export type Effect =
 export const machineLimits = {
   nodes: maxRingSize,
   /** Maximum number of members beyond twice the configured peers. Without encryption, names can be forged. */
-  strangers: 1024,
+  unknownMembers: 1024,
   relays: 1024,
   verifications: 1024,
   peers: 8192,
@@ -226,7 +226,7 @@ export function initialState(config: MachineConfig): State {
     gossiping: false,
     probe: undefined,
     nextProbeMs: 0,
-    probeOwed: false,
+    isProbeDue: false,
     relays: new Map(),
     verifications: new Map(),
     exchanges: new Map(),
@@ -242,8 +242,8 @@ export function initialState(config: MachineConfig): State {
 export function membersOf(state: State): Member[] {
   return [...state.nodes.values()]
     .map(({ name, addr, port, state: is, meta }) => {
-      const mark = decodeNodeMeta(meta)
-      return { name, address: addressText(addr), port, state: is, ...(mark === undefined ? {} : { mark }) }
+      const nodeMeta = decodeNodeMeta(meta)
+      return { name, address: addressText(addr), port, state: is, ...(nodeMeta === undefined ? {} : { nodeMeta }) }
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }

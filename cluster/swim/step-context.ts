@@ -76,8 +76,8 @@ export function setTimer(context: StepContext, timer: string, afterMs: number): 
   context.effects.push({ kind: "set-timer", timer, afterMs: Math.max(0, afterMs) })
 }
 
-export function rejectMessage(context: StepContext, what: GossipRejection, detail: string): void {
-  context.effects.push({ kind: "refused", what, detail })
+export function rejectMessage(context: StepContext, reason: GossipRejection, detail: string): void {
+  context.effects.push({ kind: "refused", reason, detail })
 }
 
 /** Opens a stream. The result arrives as a `reply` or `no-reply` event. */
@@ -106,7 +106,7 @@ export function drawBroadcasts(context: StepContext, usedBytes: number): Uint8Ar
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
   const taken = takeBroadcasts(draft.queue, budget, retransmitLimit(draft.settings.retransmitMult, draft.nodes.size))
   draft.queue = taken.queue
-  if (taken.finished.some(({ farewell }) => farewell)) endLeave(context, true)
+  if (taken.finished.some(({ isLeave }) => isLeave)) endLeave(context, true)
   return taken.messages
 }
 

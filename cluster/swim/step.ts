@@ -73,7 +73,7 @@ export function step(state: State, event: Event, nowMs: number, random: Random):
 function syncWithReturnedNodes(before: State, context: StepContext): void {
   for (const effect of context.effects) {
     // Only the node itself can confirm such a high incarnation.
-    if (effect.kind === "refused" && effect.what === "incarnation-too-high") catchUp(context, effect.node ?? "")
+    if (effect.kind === "refused" && effect.reason === "incarnation-too-high") catchUp(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
     if (before.nodes.get(effect.node.name)?.state === "dead") catchUp(context, effect.node.name)
   }
@@ -122,7 +122,7 @@ function onMessage(context: StepContext, message: PacketMessage, from: Endpoint)
 }
 
 /** Timer handlers by the part of the name before the slash. The rest is passed as the argument. */
-const timers: Readonly<Record<string, (context: StepContext, whose: string) => void>> = {
+const timers: Readonly<Record<string, (context: StepContext, nodeName: string) => void>> = {
   probe: probeTick,
   "probe-timeout": probeTimeout,
   "probe-deadline": probeDeadline,

@@ -108,7 +108,7 @@ function takeTable(context: StepContext, nodes: readonly PushPullNode[], remote?
  */
 export function checkVersions(context: StepContext, remote: readonly PushPullNode[]): string | undefined {
   const all = [...pushPullNodes(context), ...remote]
-  for (const [what, at] of [
+  for (const [label, at] of [
     ["protocol", 0],
     ["application", 3],
   ] as const) {
@@ -122,7 +122,7 @@ export function checkVersions(context: StepContext, remote: readonly PushPullNod
     for (const { name, vsn } of all) {
       const speaks = vsn?.[at + 2] ?? 0
       if (speaks < lowest || speaks > highest)
-        return `${what} version ${speaks} of ${name} is outside ${lowest} to ${highest}`
+        return `${label} version ${speaks} of ${name} is outside ${lowest} to ${highest}`
     }
   }
   return undefined

@@ -6,9 +6,9 @@ import type { ActorRef } from "../../supervision/reference.ts"
  */
 export interface WitnessStore {
   /** The store's address for display, without the password. */
-  readonly where: string
+  readonly displayUrl: string
   /** Returns one response per request, in order. Rejects if the store fails. */
-  exchange(by: Claimant, questions: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]>
+  exchange(by: Claimant, requests: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]>
   /** Closes the connection without waiting. */
   close(): void
 }
@@ -29,7 +29,7 @@ export interface WitnessRequest {
    * `claim`: this node announces the address, and `epoch` is that of its previous claim. `watch`: it only reads the claims of
    * others.
    */
-  readonly what:
+  readonly operation:
     | { readonly kind: "claim"; readonly epoch?: number }
     | { readonly kind: "watch" }
     | { readonly kind: "release" }
@@ -67,7 +67,7 @@ export type WitnessCommand =
 /** The witness's state. Sent on subscription and after each change. */
 export interface WitnessReport {
   readonly kind: "witness-report"
-  readonly where: string
+  readonly displayUrl: string
   /** Whether the store is reachable. Undefined before the first exchange. */
   readonly up: boolean | undefined
   /** The number of addresses that this node claims. */

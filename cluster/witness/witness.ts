@@ -28,17 +28,17 @@ export interface WitnessSettings {
   /** The timeout of an exchange. A later response is ignored. */
   readonly withinMs: number
   /** The maximum back-off. The delay doubles with each consecutive failure. */
-  readonly mostPauseMs: number
+  readonly maxPauseMs: number
 }
 
-const defaults: WitnessSettings = { everyMs: 1000, ttlMs: 5000, withinMs: 2000, mostPauseMs: 15_000 }
+const defaults: WitnessSettings = { everyMs: 1000, ttlMs: 5000, withinMs: 2000, maxPauseMs: 15_000 }
 const maxClaims = 4096
 
 export type WitnessMessage =
   | WitnessCommand
   | { readonly kind: "due" }
   | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly WitnessResponse[] }
-  | { readonly kind: "failed"; readonly exchange: number; readonly why: string }
+  | { readonly kind: "failed"; readonly exchange: number; readonly reason: string }
 
 type Announced = Omit<Extract<WitnessCommand, { readonly kind: "announced" }>, "kind">
 
@@ -50,9 +50,9 @@ interface WitnessState {
   readonly epochs: ReadonlyMap<string, number>
   /** Addresses whose claims must be released, because this node no longer announces them. */
   readonly released: ReadonlySet<string>
-  readonly underWay: { readonly exchange: number; readonly requests: readonly WitnessRequest[] } | undefined
+  readonly inFlight: { readonly exchange: number; readonly requests: readonly WitnessRequest[] } | undefined
   /** True if the addresses changed during the current exchange, so that another follows at once. */
-  readonly again: boolean
+  readonly isDirty: boolean
   readonly exchanges: number
   readonly failuresInARow: number
   readonly up: boolean | undefined
@@ -75,8 +75,8 @@ export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = 
     announced: { macs: [], claim: [], watch: [] },
     epochs: new Map(),
     released: new Set(),
-    underWay: undefined,
-    again: false,
+    inFlight: undefined,
+    isDirty: false,
     exchanges: 0,
     failuresInARow: 0,
     up: undefined,
@@ -94,9 +94,9 @@ export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = 
       case "due":
         return onTimer(state, context)
       case "answered":
-        return message.exchange === state.underWay?.exchange ? onResponses(state, message.answers, context) : state
+        return message.exchange === state.inFlight?.exchange ? onResponses(state, message.answers, context) : state
       case "failed":
-        return message.exchange === state.underWay?.exchange ? onFailure(state, message.why, context) : state
+        return message.exchange === state.inFlight?.exchange ? onFailure(state, message.reason, context) : state
       case "subscribe":
         return report({ ...state, subscriber: message.subscriber, lastSent: undefined }, context)
     }
@@ -117,15 +117,17 @@ function release(state: WitnessState): WitnessState {
 function buildRequests({ announced, epochs, released }: WitnessState): readonly WitnessRequest[] {
   const claims = announced.claim.slice(0, maxClaims).map((ip): WitnessRequest => {
     const epoch = epochs.get(ip)
-    return { ip, what: omitUndefined({ kind: "claim", epoch }) }
+    return { ip, operation: omitUndefined({ kind: "claim", epoch }) }
   })
-  const watched = announced.watch.slice(0, maxClaims).map((ip): WitnessRequest => ({ ip, what: { kind: "watch" } }))
-  return [...claims, ...watched, ...[...released].map((ip): WitnessRequest => ({ ip, what: { kind: "release" } }))]
+  const watched = announced.watch
+    .slice(0, maxClaims)
+    .map((ip): WitnessRequest => ({ ip, operation: { kind: "watch" } }))
+  return [...claims, ...watched, ...[...released].map((ip): WitnessRequest => ({ ip, operation: { kind: "release" } }))]
 }
 
 /** Starts an exchange, or defers it during another exchange or a backoff. */
 function exchange(state: WitnessState, context: Self): WitnessState {
-  if (state.underWay !== undefined || state.failuresInARow > 0) return { ...state, again: true }
+  if (state.inFlight !== undefined || state.failuresInARow > 0) return { ...state, isDirty: true }
   return startExchange(state, context)
 }
 
@@ -139,40 +141,40 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
   config.store.exchange(by, requests).then(
     (answers) => sendToSelf({ kind: "answered", exchange: number, answers }),
     (error: unknown) =>
-      sendToSelf({ kind: "failed", exchange: number, why: error instanceof Error ? error.message : "" }),
+      sendToSelf({ kind: "failed", exchange: number, reason: error instanceof Error ? error.message : "" }),
   )
-  return { ...state, exchanges: number, underWay: { exchange: number, requests }, again: false }
+  return { ...state, exchanges: number, inFlight: { exchange: number, requests }, isDirty: false }
 }
 
 /** Times out the running exchange, or starts the next one. */
 function onTimer(state: WitnessState, context: Self): WitnessState {
-  if (state.underWay === undefined) return startExchange(state, context)
+  if (state.inFlight === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${state.settings.withinMs} ms`, context)
 }
 
 function onResponses(state: WitnessState, answers: readonly WitnessResponse[], context: Self): WitnessState {
-  const { underWay, settings, config } = state
+  const { inFlight, settings, config } = state
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
   const claimed = new Set(state.announced.claim)
   const conflicts: WitnessConflict[] = []
-  for (const [i, { ip, what }] of (underWay?.requests ?? []).entries()) {
+  for (const [i, { ip, operation }] of (inFlight?.requests ?? []).entries()) {
     const answer = answers[i]
     if (answer === undefined) continue
     const { own } = answer
     // Changes during this exchange are sent in the next one.
-    if (what.kind === "release") released.delete(ip)
-    if (what.kind === "claim" && own !== undefined) {
+    if (operation.kind === "release") released.delete(ip)
+    if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
     }
-    const rival = what.kind === "release" ? undefined : findConflictingClaim(answer)
-    if (rival === undefined) continue
-    const { node, macs, epoch } = rival
+    const competitor = operation.kind === "release" ? undefined : findConflictingClaim(answer)
+    if (competitor === undefined) continue
+    const { node, macs, epoch } = competitor
     conflicts.push({ ip, node, macs, epoch, ...(own !== undefined && { ownEpoch: own.epoch }) })
   }
   if (state.up === false)
-    context.log.info("the witness is reachable again", { op: "witness", witness: config.store.where })
+    context.log.info("the witness is reachable again", { op: "witness", witness: config.store.displayUrl })
   const fresh = conflicts.filter(({ ip, ownEpoch }) => ownEpoch !== undefined && !isKnown(state.conflicts, ip))
   for (const { ip, node, macs, epoch, ownEpoch } of fresh) {
     context.log.error("split brain: the witness reports that another node announces an address of this node", {
@@ -187,36 +189,36 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
   }
   context.timers.set("due", settings.everyMs, { kind: "due" })
   const counts = { ...state.counts, splits: state.counts.splits + fresh.length }
-  const next = { ...state, epochs, released, conflicts, counts, underWay: undefined, failuresInARow: 0, up: true }
+  const next = { ...state, epochs, released, conflicts, counts, inFlight: undefined, failuresInARow: 0, up: true }
   const published = report(next, context)
-  return state.again ? startExchange(published, context) : published
+  return state.isDirty ? startExchange(published, context) : published
 }
 
 const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
 /** Handles a failed exchange. No address is withdrawn, and known conflicts are kept until their claims would have expired. */
-function onFailure(state: WitnessState, why: string, context: Self): WitnessState {
+function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
   const { settings, config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
-  const pauseMs = Math.min(settings.mostPauseMs, settings.everyMs * 2 ** (failuresInARow - 1))
+  const pauseMs = Math.min(settings.maxPauseMs, settings.everyMs * 2 ** (failuresInARow - 1))
   const jitter = 0.75 + context.environment.random.u32() / 2 ** 32 / 2
   context.timers.set("due", pauseMs * jitter, { kind: "due" })
   if (state.up !== false) {
-    const fields = { op: "witness", witness: config.store.where, error: why }
+    const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
     context.log.warn("the witness is unreachable; announcements continue without it", fields)
   }
   const gone = failuresInARow * settings.everyMs >= settings.ttlMs
   const counts = { ...state.counts, failures: state.counts.failures + 1 }
   const conflicts = gone ? [] : state.conflicts
-  return report({ ...state, underWay: undefined, failuresInARow, up: false, conflicts, counts }, context)
+  return report({ ...state, inFlight: undefined, failuresInARow, up: false, conflicts, counts }, context)
 }
 
 function report(state: WitnessState, context: Self): WitnessState {
   const { subscriber, announced, config, up, conflicts, epochs, counts, lastSent } = state
   const now: WitnessReport = {
     kind: "witness-report",
-    where: config.store.where,
+    displayUrl: config.store.displayUrl,
     up,
     claims: epochs.size,
     unclaimed: Math.max(0, announced.claim.length - maxClaims),

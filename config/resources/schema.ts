@@ -47,29 +47,30 @@ export type Fields = Readonly<Record<string, Schema>>
 export type TypeOf<Of extends Schema> = Of extends Schema<infer Value> ? Value : never
 
 /** Options, or only a description. */
-type About = string | SchemaOptions
-const options = (about: About): SchemaOptions => (typeof about === "string" ? { description: about } : about)
+type SchemaDetails = string | SchemaOptions
+const options = (details: SchemaDetails): SchemaOptions =>
+  typeof details === "string" ? { description: details } : details
 
-export const text = (about: About = {}): Schema<string> => ({ type: "string", ...options(about) })
-export const flag = (about: About = {}): Schema<boolean> => ({ type: "boolean", ...options(about) })
-export const integer = (about: About = {}): Schema<number> => ({ type: "integer", ...options(about) })
+export const text = (details: SchemaDetails = {}): Schema<string> => ({ type: "string", ...options(details) })
+export const flag = (details: SchemaDetails = {}): Schema<boolean> => ({ type: "boolean", ...options(details) })
+export const integer = (details: SchemaDetails = {}): Schema<number> => ({ type: "integer", ...options(details) })
 
 /** A string enum. Its type is `string`, because `validateTypes` accepts other values. */
-export const choice = (about: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): Schema<string> => ({
-  ...about,
+export const choice = (details: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): Schema<string> => ({
+  ...details,
   type: "string",
 })
 
-export const list = <Item>(items: Schema<Item>, about: About = {}): Schema<readonly Item[]> => ({
+export const list = <Item>(items: Schema<Item>, details: SchemaDetails = {}): Schema<readonly Item[]> => ({
   type: "array",
-  ...options(about),
+  ...options(details),
   items,
 })
 
 /** A map of strings. */
-export const labels = (about: About = {}): Schema<Readonly<Record<string, string>>> => ({
+export const labels = (details: SchemaDetails = {}): Schema<Readonly<Record<string, string>>> => ({
   type: "object",
-  ...options(about),
+  ...options(details),
   additionalProperties: text(),
 })
 
@@ -80,12 +81,12 @@ type Flat<Type> = { [Name in keyof Type]: Type[Name] }
 
 /** An object with these fields. Those that `required` does not name may be absent. */
 export const object = <Of extends Fields, Needed extends keyof Of & string = never>(
-  about: About,
+  details: SchemaDetails,
   properties: Of,
   required: readonly Needed[] = [],
 ): Schema<ValueOf<Of, Needed>> & { readonly properties: Of } => ({
   type: "object",
   ...(required.length > 0 && { required }),
-  ...options(about),
+  ...options(details),
   properties,
 })

@@ -24,7 +24,7 @@ export interface FrrFilesOptions {
   /** Changes within this time cause one reload. */
   readonly debounceMs: number
   /** Runs a command on bgpd's VTY socket. */
-  readonly ask: (command: string) => Promise<Result<string, string>>
+  readonly query: (command: string) => Promise<Result<string, string>>
   readonly log: Log
   readonly time: Time
 }
@@ -48,8 +48,8 @@ const sessionPollMs = 2_000
  * each file first, so a rejected one leaves the last valid configuration active.
  */
 export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
-  const { files, hostname, logLevel, debounceMs, ask, log, time } = options
-  const listeners = new Set<(seen: FrrStatus) => void>()
+  const { files, hostname, logLevel, debounceMs, query, log, time } = options
+  const listeners = new Set<(status: FrrStatus) => void>()
   let wanted: FrrConfiguration | undefined
   let extras: string | undefined
   /** The configuration that was last passed to the reloader. */
@@ -132,7 +132,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   }
 
   async function querySessions(): Promise<void> {
-    const answer = await ask(showNeighborsCommand)
+    const answer = await query(showNeighborsCommand)
     if (answer.ok)
       sessions = new Map(parseFrrNeighbors(answer.value).map(({ at, vrf, session }) => [neighbourId(at, vrf), session]))
     else {
@@ -152,14 +152,14 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   }
 
   function publish(): void {
-    const seen: FrrStatus = omitUndefined({
+    const status: FrrStatus = omitUndefined({
       sessions: queryError === undefined ? sessions : unknownSessions(wanted, queryError),
       announced: new Set(active?.routers.flatMap((router) => prefixesOf(router))),
       problem,
     })
-    if (isDeepStrictEqual(seen, lastPublished)) return
-    lastPublished = seen
-    for (const listener of listeners) listener(seen)
+    if (isDeepStrictEqual(status, lastPublished)) return
+    lastPublished = status
+    for (const listener of listeners) listener(status)
   }
 
   pollStatus()

@@ -17,10 +17,10 @@ const defaultPort = 179
 
 /** Exports FRR's counters under MetalLB's metric names. A daemon that does not respond is logged and skipped. */
 export async function frrMetrics(to: Exporter, query: FrrQuery, log: Log): Promise<void> {
-  const outputOf = async (daemon: FrrDaemon, command: string, what: string): Promise<string> => {
+  const outputOf = async (daemon: FrrDaemon, command: string, description: string): Promise<string> => {
     const answer = await query(daemon, command)
     if (answer.ok) return answer.value
-    log.error(`failed to fetch ${what} from FRR`, { error: answer.error })
+    log.error(`failed to fetch ${description} from FRR`, { error: answer.error })
     return ""
   }
   const [neighbours, paths, counters] = await Promise.all([

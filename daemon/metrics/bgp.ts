@@ -20,7 +20,7 @@ export function bgpMetrics(to: Exporter, sessions: readonly SessionReport[]): vo
     "metallb_bgp_pending_prefixes_total",
     "Number of prefixes that should be advertised on the BGP session",
     labels,
-    sum(({ prefixesWanted }) => prefixesWanted),
+    sum(({ prefixesDesired }) => prefixesDesired),
   )
   to.gauge(
     "metallb_bgp_received_prefixes_total",

@@ -35,7 +35,7 @@ export function controllerClientMetrics(to: Exporter, active: ActiveControllerMe
 /** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
 export function controllerMetrics(
   to: Exporter,
-  { pools, services, addresses, reconciles: turns, retention, probes }: AllocatorMetrics,
+  { pools, services, addresses, reconciles, retention, probes }: AllocatorMetrics,
 ): void {
   type Pool = AllocatorMetrics["pools"][number]
   const perPool = (value: (pool: Pool) => bigint): Samples => pools.map((pool) => [[pool.pool], Number(value(pool))])
@@ -105,7 +105,7 @@ export function controllerMetrics(
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
   )
-  to.counter("troupe_allocator_reconciles_total", "Number of Service reconciles", [], [[[], turns]])
+  to.counter("troupe_allocator_reconciles_total", "Number of Service reconciles", [], [[[], reconciles]])
 }
 
 /** Exports `troupe_leader`, and client-go's gauge if leader election is on. */

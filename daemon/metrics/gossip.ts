@@ -8,6 +8,6 @@ export function gossipMetrics(to: Exporter, counters: GossipCounters | undefined
     "troupe_gossip_refused_total",
     "Rejected gossip messages and connections, and gossip errors, by reason",
     ["reason"],
-    Object.entries(counters.faults).map(([reason, count]) => [[reason], count]),
+    Object.entries(counters.errors).map(([reason, count]) => [[reason], count]),
   )
 }

@@ -50,7 +50,7 @@ export function speakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
     "troupe_draining",
     "1 while this node is draining, by cause",
     ["cause"],
-    drainCauses.map((cause) => [[cause], Number(metrics.fault === cause)]),
+    drainCauses.map((cause) => [[cause], Number(metrics.ineligibleReason === cause)]),
   )
   to.counter(
     "troupe_layer2_handovers_total",
@@ -58,8 +58,8 @@ export function speakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
     ["outcome"],
     Object.entries(metrics.handOvers).map(([outcome, count]) => [[outcome], count]),
   )
-  const { wire } = layer2
-  if (wire !== undefined) wireMetrics(to, wire, plain)
+  const { liveness } = layer2
+  if (liveness !== undefined) livenessMetrics(to, liveness, plain)
   if (metrics.policies !== undefined) policyMetrics(to, metrics.policies)
   witnessMetrics(to, metrics.witness)
   bgpMetrics(to, sessions)
@@ -100,7 +100,7 @@ function policyMetrics(to: Exporter, { state, claims }: PoliciesStatus): void {
 }
 
 /** Exports the metrics of layer 2 failure detection. */
-function wireMetrics(
+function livenessMetrics(
   to: Exporter,
   { counts, taken, yielded }: LivenessReport,
   plain: (value: number) => Samples,

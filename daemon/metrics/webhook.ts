@@ -20,12 +20,12 @@ export function instrumentWebhooks(
   const requests = new Map<string, Map<number, number>>()
   const seconds = new Map<string, ReturnType<typeof createHistogram>>()
 
-  function count(path: string, status: number, tookMs: number): void {
+  function count(path: string, status: number, durationMs: number): void {
     const byStatus = requests.get(path) ?? new Map<number, number>()
     byStatus.set(status, (byStatus.get(status) ?? 0) + 1)
     requests.set(path, byStatus)
     const durations = seconds.get(path) ?? createHistogram(bounds)
-    durations.observe(tookMs / 1000)
+    durations.observe(durationMs / 1000)
     seconds.set(path, durations)
   }
 

@@ -6,7 +6,7 @@ export const start = (args: readonly string[]): Promise<never> =>
   startDaemon(
     {
       role: "controller",
-      about: "assigns addresses to Services of type LoadBalancer",
+      description: "assigns addresses to Services of type LoadBalancer",
       flags: controllerFlags,
       healthHost: "0.0.0.0",
       run: async (context) => (await import("../controller.ts")).controllerMain(context),

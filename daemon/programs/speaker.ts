@@ -6,7 +6,7 @@ export const start = (args: readonly string[]): Promise<never> =>
   startDaemon(
     {
       role: "speaker",
-      about: "announces the addresses of Services from this node",
+      description: "announces the addresses of Services from this node",
       flags: speakerFlags,
       // The speaker uses the host network, so other addresses would expose the port.
       healthHost: "127.0.0.1",

@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 /** Address and credentials of the Redis witness. */
 export interface WitnessAddress {
   /** The URL without credentials, for display. */
-  readonly where: string
+  readonly displayUrl: string
   /** Prefix of all keys, so that several clusters can share one Redis. */
   readonly prefix: string
   readonly host?: string
@@ -37,7 +37,7 @@ export function parseWitness(
   })
   if (url.protocol === "unix:") {
     if (url.host !== "" || url.pathname.length < 2) return err(`witness must be ${example}`)
-    return ok({ where: `unix://${url.pathname}`, prefix, path: url.pathname, ...login })
+    return ok({ displayUrl: `unix://${url.pathname}`, prefix, path: url.pathname, ...login })
   }
   if (url.protocol !== "redis:" && url.protocol !== "rediss:") return err(`witness must be ${example}`)
   const db = /^\/?(\d{0,3})$/.exec(url.pathname)?.[1]
@@ -46,7 +46,7 @@ export function parseWitness(
   const host = url.hostname.replace(/^\[(.*)\]$/, "$1")
   const port = url.port === "" ? 6379 : Number(url.port)
   return ok({
-    where: `${url.protocol}//${url.hostname}:${port}${db === "" ? "" : `/${db}`}`,
+    displayUrl: `${url.protocol}//${url.hostname}:${port}${db === "" ? "" : `/${db}`}`,
     prefix,
     host,
     port,

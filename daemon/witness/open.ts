@@ -36,11 +36,11 @@ export function openWitness(
     const { redisStore } = await import("./redis-store.ts")
     return redisStore(whole.value)
   }
-  return { store: openLazily(address.value.where, open), onSplit }
+  return { store: openLazily(address.value.displayUrl, open), onSplit }
 }
 
 /** Opens the store on first use, and again after each failure, because the credential files may appear late or change. */
-function openLazily(where: string, open: () => Promise<WitnessStore>): WitnessStore {
+function openLazily(displayUrl: string, open: () => Promise<WitnessStore>): WitnessStore {
   let opened: Promise<WitnessStore> | undefined
   const close = () => {
     opened?.then(
@@ -50,7 +50,7 @@ function openLazily(where: string, open: () => Promise<WitnessStore>): WitnessSt
     opened = undefined
   }
   return {
-    where,
+    displayUrl,
     async exchange(by, queries) {
       const present = (opened ??= open())
       try {

@@ -20,7 +20,7 @@ const reconnectMs = { first: 200, max: 10_000 }
  * Creates a witness store on Redis, and loads ioredis on demand. Exchanges fail at once while disconnected, because the
  * actor retries.
  */
-export async function redisStore({ where, prefix, ...connection }: WitnessAddress): Promise<WitnessStore> {
+export async function redisStore({ displayUrl, prefix, ...connection }: WitnessAddress): Promise<WitnessStore> {
   const { Redis } = await import("ioredis")
   const options = {
     ...connection,
@@ -58,7 +58,7 @@ export async function redisStore({ where, prefix, ...connection }: WitnessAddres
     return (await Promise.all(batches)).flat()
   }
   return {
-    where,
+    displayUrl,
     close: () => redis.disconnect(),
     // ioredis attaches the failed command to its errors, and that can contain the password.
     exchange: (by, queries) =>
@@ -70,9 +70,9 @@ export async function redisStore({ where, prefix, ...connection }: WitnessAddres
 
 function scriptArguments(prefix: string, { node, macs, ttlMs }: Claimant, queries: readonly WitnessRequest[]) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
-  const wants = queries.map(({ what }) => {
-    if (what.kind === "claim") return what.epoch ?? 0
-    return what.kind === "watch" ? -1 : -2
+  const wants = queries.map(({ operation }) => {
+    if (operation.kind === "claim") return operation.epoch ?? 0
+    return operation.kind === "watch" ? -1 : -2
   })
   const args: (string | number)[] = [node, macs.join(" "), ttlMs, counterTtlMs, ...wants]
   return { keys, args }

@@ -149,7 +149,7 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
           return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
-        reasons.push({ kind: "pool-passed-over", pool, reasons: response.error })
+        reasons.push({ kind: "pool-skipped", pool, reasons: response.error })
         const [addresses] = fallbacksOf(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })

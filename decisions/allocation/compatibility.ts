@@ -33,7 +33,7 @@ export function rankPools(service: ServiceIdentity, pools: Pools): PoolTiers {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
     const reasons = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
-    if (reasons !== undefined) skipped.push({ kind: "pool-passed-over", pool: pool.name, reasons })
+    if (reasons !== undefined) skipped.push({ kind: "pool-skipped", pool: pool.name, reasons })
     return reasons === undefined
   })
   return {

@@ -53,7 +53,7 @@ interface ConditionInput {
 export function buildAddressCondition(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
-  because: readonly AllocationReason[],
+  reasons: readonly AllocationReason[],
   { state, ingress, pool: name }: ConditionInput,
 ): ServiceCondition | undefined {
   if (state === "not-wanted") return undefined
@@ -61,7 +61,7 @@ export function buildAddressCondition(
   const condition =
     state === "assigned" && pool !== undefined
       ? buildAssigned(service, pool, name ?? "", ingress)
-      : buildUnassigned(service, pools, because, ingress)
+      : buildUnassigned(service, pools, reasons, ingress)
   return { ...condition, message: sanitize(condition.message) }
 }
 
@@ -102,15 +102,15 @@ const describeShortage = (pool: Pool | undefined, family: Family): string =>
 function buildUnassigned(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
-  because: readonly AllocationReason[],
+  reasons: readonly AllocationReason[],
   ingress: readonly string[],
 ): ServiceCondition {
-  const last = because.at(-1)
+  const last = reasons.at(-1)
   const keeps = ingress.length > 0 ? `keeps ${ingress.join(", ")} meanwhile; ` : ""
   if (last?.kind === "not-assigned") {
     const { refusal } = last
     const message =
-      refusal.kind === "none-available" ? describeSkippedPools(service, pools, because) : describeWithHolder(refusal)
+      refusal.kind === "none-available" ? describeSkippedPools(service, pools, reasons) : describeWithHolder(refusal)
     return { status: "False", reason: refusalReason[refusal.kind], message }
   }
   if (last?.kind === "request-invalid")
@@ -135,7 +135,7 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
   "not-in-a-pool": "AddressNotInPool",
   "pool-incompatible": "PoolIncompatible",
   "sharing-conflict": "SharingConflict",
-  "port-taken": "PortTaken",
+  "port-in-use": "PortTaken",
   "pool-exhausted": "PoolExhausted",
   "address-excluded": "AddressExcluded",
   "address-conflict": "AddressConflict",
@@ -154,19 +154,19 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
 
 function describeWithHolder(refusal: AllocationRefusal): string {
   const text = describeRefusal(refusal)
-  return refusal.kind === "port-taken" ? `${text} by ${refusal.holder}` : text
+  return refusal.kind === "port-in-use" ? `${text} by ${refusal.holder}` : text
 }
 
 /** Describes why each pool was skipped. Pools with the same reason are listed together. */
 function describeSkippedPools(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
-  because: readonly AllocationReason[],
+  reasons: readonly AllocationReason[],
 ): string {
   const skipReasons = new Map<string, string>()
   const lacking = new Map<string, Set<string>>()
-  for (const reason of because) {
-    if (reason.kind !== "pool-passed-over") continue
+  for (const reason of reasons) {
+    if (reason.kind !== "pool-skipped") continue
     const { pool: name, reasons: cause } = reason
     if (cause === "auto-assign-off") skipReasons.set(name, "autoAssign is false")
     else if (cause.kind === "pool-incompatible")

@@ -125,7 +125,7 @@ function addSkippedProbes({ pools, hints: { probing }, reasons }: DecisionContex
 
 /** Returns true if a release by another Service or host could resolve the refusal. */
 const isTransient = ({ kind }: AllocationRefusal): boolean =>
-  ["sharing-conflict", "port-taken", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
+  ["sharing-conflict", "port-in-use", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
 
 /** Returns true if the Service released an address or port, or changed its sharing terms. */
 export function hasReleased(before: Assignment | undefined, after: Assignment | undefined): boolean {

@@ -238,7 +238,7 @@ export class PoolAllocator {
       return { kind: "sharing-conflict", service: terms.key, others: others.map(({ key }) => key).sort(), reasons }
     for (const port of terms.ports) {
       const holder = others.find(({ ports }) => ports.includes(port))
-      if (holder !== undefined) return { kind: "port-taken", address, port, holder: holder.key }
+      if (holder !== undefined) return { kind: "port-in-use", address, port, holder: holder.key }
     }
     return undefined
   }

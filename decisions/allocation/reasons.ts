@@ -23,7 +23,7 @@ export type AllocationRefusal =
       readonly others: readonly ServiceKey[]
       readonly reasons: "key" | "pods"
     }
-  | { readonly kind: "port-taken"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
+  | { readonly kind: "port-in-use"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
   /** `free` lists the families that the pool could still serve. */
   | {
       readonly kind: "pool-exhausted"
@@ -71,7 +71,7 @@ export type AllocationReason =
   | { readonly kind: "other-addresses-requested"; readonly addresses: readonly Ip[]; readonly current: readonly Ip[] }
   | { readonly kind: "request-invalid"; readonly error: AddressRequestError }
   | {
-      readonly kind: "pool-passed-over"
+      readonly kind: "pool-skipped"
       readonly pool: string
       readonly reasons: "auto-assign-off" | AllocationRefusal
     }
@@ -122,7 +122,7 @@ export function describeRefusal(refusal: AllocationRefusal): string {
       if (refusal.reasons === "pods")
         return `${quote(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
       return `can't change sharing key for ${quote(refusal.service)}, address also in use by ${refusal.others.join(",")}`
-    case "port-taken":
+    case "port-in-use":
       return `port ${refusal.port} is already in use on ${quote(refusal.address)}`
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
@@ -203,7 +203,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
       return `requests pool ${reason.pool}, but has an address from pool ${reason.current}`
     case "other-addresses-requested":
       return `requests ${reason.addresses.join(", ")}, but has ${reason.current.join(", ")}`
-    case "pool-passed-over":
+    case "pool-skipped":
       return reason.reasons === "auto-assign-off"
         ? `pool ${reason.pool} has autoAssign false`
         : describeRefusal(reason.reasons)

@@ -30,7 +30,7 @@ export type BgpReason =
       readonly attribute: Attribute
       readonly between: readonly [AttributeValue, AttributeValue]
     }
-  | { readonly rule: "node-fault"; readonly fault: IneligibleReason }
+  | { readonly rule: "node-ineligible"; readonly reason: IneligibleReason }
   | { readonly rule: "no-local-endpoints" }
   | { readonly rule: "only-terminating-endpoints"; readonly readyOn: string }
   | { readonly rule: "no-endpoints" }
@@ -77,8 +77,8 @@ export function decideBgp(
   const stated = attributeConflict(overlapping)
   if (stated !== undefined) return withhold("conflictingAdvertisements", { rule: "conflicting-attribute", ...stated })
 
-  const fault = findIneligibleReason(view, me)
-  if (fault !== undefined) return withhold(withdrawalFor[fault], { rule: "node-fault", fault })
+  const reason = findIneligibleReason(view, me)
+  if (reason !== undefined) return withhold(withdrawalFor[reason], { rule: "node-ineligible", reason })
 
   // As in MetalLB, BGP ignores endpoints without an address, and layer 2 does not.
   const serving = servingEndpoints(endpoints).filter(({ addresses }) => addresses.length > 0)
@@ -128,8 +128,8 @@ function replacementFor(
     )
 }
 
-function withhold(reason: WithdrawalReason, because: BgpReason): Verdict<BgpDecision, BgpReason> {
-  return { decision: { kind: "withhold", reason }, reasons: [because] }
+function withhold(reason: WithdrawalReason, cause: BgpReason): Verdict<BgpDecision, BgpReason> {
+  return { decision: { kind: "withhold", reason }, reasons: [cause] }
 }
 
 function routeOf(ip: Ip, advertisement: BGPAdvertisement): AdvertisedRoute {
@@ -212,8 +212,8 @@ export function describeBgpReason(reason: BgpReason): string {
       const [a, b] = reason.between
       return `advertisements '${a.advertisement}' and '${b.advertisement}' have conflicting ${reason.attribute} (${a.value} vs ${b.value})`
     }
-    case "node-fault":
-      return `this node may not announce: ${describeIneligibleReason(reason.fault)}`
+    case "node-ineligible":
+      return `this node may not announce: ${describeIneligibleReason(reason.reason)}`
     case "no-local-endpoints":
       return "externalTrafficPolicy is Local and no endpoint that can serve runs on this node"
     case "only-terminating-endpoints":

@@ -29,7 +29,7 @@ export type ExclusionReason =
   | "no-local-endpoint"
   | "address-of-other-node"
   | "link-down"
-  | "unaware-of-drain"
+  | "drain-unsupported"
   | SubnetMismatch
 
 /** The inputs of one election. */
@@ -138,13 +138,13 @@ export function findExclusion(
 
 /** Returns the reason why a node would not be a candidate even if its speaker were alive, or undefined. */
 export function findExclusionIfAlive(node: string, context: ElectionContext): ExclusionReason | undefined {
-  const reason = whyIneligible(node, context)
+  const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
   // If no candidate has the link, the address may be served through another interface.
   const hasAlternative = speakers
     .values()
-    .some((other) => whyIneligible(other, context) === undefined && !hasLostLink(other, context))
+    .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))
   return hasAlternative ? "link-down" : undefined
 }
 
@@ -156,7 +156,7 @@ function hasLostLink(node: string, { ips, advertisements, view }: ElectionContex
   )
 }
 
-function whyIneligible(node: string, context: ElectionContext): ExclusionReason | undefined {
+function findNodeExclusion(node: string, context: ElectionContext): ExclusionReason | undefined {
   const { ips, advertisements, policies, view } = context
   const ineligibleReason = findIneligibleReason(view, node)
   const rules = findMetallbExclusion(node, context)
@@ -199,7 +199,7 @@ export function describeExclusion(reason: ExclusionReason): string {
       return "the address belongs to another node"
     case "link-down":
       return "its link to the network of the address is down"
-    case "unaware-of-drain":
+    case "drain-unsupported":
       return "its speaker does not support drains and still elects the drained node"
     case "network-unavailable":
     case "exclude-label":

@@ -31,11 +31,11 @@ export interface ClusterView {
   /** The nodes drained by `troupe drain`. Absent if there are none. */
   readonly drained?: ReadonlySet<string>
   /** Living speakers that ignore drains, as MetalLB's do. Absent: there is none, or no node is drained. */
-  readonly unaware?: ReadonlySet<string>
+  readonly withoutDrainSupport?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean
   /** True if fast fail-over is on, so that decisions include the nodes that rank before this one. */
-  readonly standings?: boolean
+  readonly hasFailoverRanks?: boolean
   /** Absent if no advertisement sets an election policy, or if gossip's facts are not available. */
   readonly election?: ElectionFacts
 }

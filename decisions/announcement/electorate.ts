@@ -5,7 +5,7 @@ import { allowsHandOver, type IneligibleReason } from "./node-eligibility.ts"
 /** A node, with the reason if it is not a candidate. */
 export interface CheckedNode {
   readonly node: string
-  readonly why: ExclusionReason | undefined
+  readonly reason: ExclusionReason | undefined
 }
 
 /**
@@ -17,12 +17,12 @@ export function selectCandidates(
   unaware: ReadonlySet<string>,
   firstOf: (nodes: readonly string[]) => string | undefined,
 ): { readonly candidates: readonly string[]; readonly reasons: Layer2Reason[] } {
-  const eligible = checked.flatMap(({ node, why }) => (why === undefined ? [node] : []))
+  const eligible = checked.flatMap(({ node, reason }) => (reason === undefined ? [node] : []))
   const dropped = (without?: string): Layer2Reason[] =>
-    checked.flatMap(({ node, why }) =>
-      why === undefined || node === without ? [] : [{ rule: "node-dropped", node, why } as const],
+    checked.flatMap(({ node, reason }) =>
+      reason === undefined || node === without ? [] : [{ rule: "candidate-excluded", node, reason } as const],
     )
-  const drained = new Map(checked.flatMap(({ node, why }) => (isIgnoredByMetallb(why) ? [[node, why]] : [])))
+  const drained = new Map(checked.flatMap(({ node, reason }) => (isIgnoredByMetallb(reason) ? [[node, reason]] : [])))
   const unawareNodes = eligible.filter((node) => unaware.has(node))
   const first = unawareNodes.length === 0 || drained.size === 0 ? undefined : firstOf([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
@@ -33,10 +33,12 @@ export function selectCandidates(
       reasons: [...dropped(first), { rule: "drain-waits", node: first, for: unawareNodes }],
     }
   }
-  const passed = unawareNodes.map((node): Layer2Reason => ({ rule: "node-dropped", node, why: "unaware-of-drain" }))
+  const passed = unawareNodes.map(
+    (node): Layer2Reason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
+  )
   return { candidates: eligible.filter((node) => !unaware.has(node)), reasons: [...dropped(), ...passed] }
 }
 
 /** Returns true for exclusions that MetalLB's speakers ignore. A shutdown is not one, because the node leaves the ring. */
-const isIgnoredByMetallb = (why: ExclusionReason | undefined): why is IneligibleReason =>
-  why === "drain-taint" || why === "drain-command" || why === "out-of-service"
+const isIgnoredByMetallb = (reason: ExclusionReason | undefined): reason is IneligibleReason =>
+  reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

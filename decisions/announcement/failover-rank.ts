@@ -23,7 +23,7 @@ export interface FailoverRank {
   readonly interfaces: "all" | readonly string[]
   /** The speakers that rank before this node, best first. Nodes without a speaker are left out. */
   readonly ahead: readonly string[]
-  /** More than `maxLivingAhead` living speakers rank before this node, so it is no standby. `ahead` has only the first of them. */
+  /** More than `maxAliveAhead` living speakers rank before this node, so it is no standby. `ahead` has only the first of them. */
   readonly isDistant?: true
   /**
    * By node, the interfaces of those ahead that announce on some interfaces only. Absent: all announce on all of
@@ -31,13 +31,13 @@ export interface FailoverRank {
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /** The members that outrank this node until its claim, or their drain, has spread by gossip. Absent if there are none. */
-  readonly aheadIfGossipIsLate?: readonly string[]
+  readonly aheadWithStaleGossip?: readonly string[]
   /** Absent: the policy `sticky` is not in force. */
-  readonly sticky?: { readonly usual: boolean }
+  readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 
 /** A node is a standby for an address if at most this many living speakers rank before it. */
-export const maxLivingAhead = 4
+export const maxAliveAhead = 4
 /** Limits the dead speakers in `ahead`. They matter if they are only cut off from gossip. */
 export const maxDeadAhead = 16
 
@@ -77,7 +77,7 @@ export function computeFailoverRank(
     }).map(({ node }) => node)
   // If no speaker is dead, the election has ranked the same nodes already.
   const elected = election.candidates.map(({ node }) => node)
-  const isElected = view.unaware === undefined && fit.length === elected.length
+  const isElected = view.withoutDrainSupport === undefined && fit.length === elected.length
   const order = isElected ? elected : inOrder({ ...laidOut, ...(claims && { claims }) })
   const inElection = aheadIn(order, me, speakers)
   // A member behind a partition has not seen our sticky claim. Rank it as both sides can: without the claim, and by the
@@ -93,7 +93,7 @@ export function computeFailoverRank(
   ]
   const { drained, ...undrained } = view
   const orderWithoutDrains = drained === undefined ? orderWithoutClaim : inOrder(withoutOwnClaim, fitBy(undrained))
-  const aheadIfGossipIsLate = aheadIn(orderWithoutDrains, me, speakers).filter((node) => !ahead.includes(node))
+  const aheadWithStaleGossip = aheadIn(orderWithoutDrains, me, speakers).filter((node) => !ahead.includes(node))
   const coveringOf = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {
     const interfaces = unionOfInterfaces(coveringOf(name))
@@ -103,18 +103,18 @@ export function computeFailoverRank(
     ips: scope.shared?.ips ?? ips,
     interfaces: unionOfInterfaces(filterBySubnet(coveringOf(me), context)),
     ahead,
-    ...(elected.indexOf(me) > maxLivingAhead && { isDistant: true }),
+    ...(elected.indexOf(me) > maxAliveAhead && { isDistant: true }),
     ...(limited.length > 0 && { interfacesOf: Object.fromEntries(limited) }),
-    ...(aheadIfGossipIsLate.length > 0 && { aheadIfGossipIsLate }),
-    ...(policies?.sticky === true && { sticky: { usual: inOrder(laidOut)[0] === me } }),
+    ...(aheadWithStaleGossip.length > 0 && { aheadWithStaleGossip }),
+    ...(policies?.sticky === true && { sticky: { isDefaultLeader: inOrder(laidOut)[0] === me } }),
   }
 }
 
-function aheadIn(order: readonly string[], self: string, living: ReadonlySet<string>): readonly string[] {
+function aheadIn(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
-    if (alive > maxLivingAhead) return false
-    if (!living.has(node)) return dead++ < maxDeadAhead
+    if (alive > maxAliveAhead) return false
+    if (!liveMembers.has(node)) return dead++ < maxDeadAhead
     alive++
     return true
   })

@@ -10,7 +10,7 @@ export type Layer2Reason =
   | { readonly rule: "shared-ip-with-service-selector"; readonly advertisement: string }
   | { readonly rule: "no-advertisement-covers-node"; readonly advertisements: readonly string[] }
   | { readonly rule: "members-unknown" }
-  | { readonly rule: "node-dropped"; readonly node: string; readonly why: ExclusionReason }
+  | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ExclusionReason }
   /** The drained node keeps the address, because the other candidates do not support drains. */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
@@ -36,8 +36,8 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
       return `no L2Advertisement of ${reason.advertisements.join(", ")} covers this node`
     case "members-unknown":
       return "which speakers are alive is not known yet"
-    case "node-dropped":
-      return `${reason.node} is not a candidate: ${describeExclusion(reason.why)}`
+    case "candidate-excluded":
+      return `${reason.node} is not a candidate: ${describeExclusion(reason.reason)}`
     case "drain-waits":
       return `${reason.node} is drained but still announces, because the other speakers (${reason.for.join(", ")}) do not support drains`
     case "no-candidates":

@@ -88,11 +88,11 @@ export function decideLayer2(
     rankCandidates(nodes, ip, (node) => preferenceScoreOf(node, advertisements), precedence)
   const { speakers } = view
   const checked = listConsideredNodes(view, speakers, scope).map(
-    (node): CheckedNode => ({ node, why: findExclusion(node, context, speakers) }),
+    (node): CheckedNode => ({ node, reason: findExclusion(node, context, speakers) }),
   )
   const { candidates, reasons } = selectCandidates(
     checked,
-    view.unaware ?? new Set(),
+    view.withoutDrainSupport ?? new Set(),
     (nodes) => inOrder(nodes)[0]?.node,
   )
   reasons.unshift(...chosen)
@@ -134,30 +134,30 @@ export function findSuccessor(
   const election = reasons.find((reason) => reason.rule === "election")
   const leader = election?.candidates[0]?.node
   if (leader === undefined || leader === nodeName) return undefined
-  const own = reasons.find((reason) => reason.rule === "node-dropped" && reason.node === nodeName)
-  if (own?.rule !== "node-dropped") return leader
-  return isIneligibleReason(own.why) && allowsHandOver(own.why) ? leader : undefined
+  const own = reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
+  if (own?.rule !== "candidate-excluded") return leader
+  return isIneligibleReason(own.reason) && allowsHandOver(own.reason) ? leader : undefined
 }
 
 /** Returns true if this node would be a candidate if it were not drained. */
 export function isOnlyDrained({ reasons }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
   return reasons.some(
     (reason) =>
-      reason.rule === "node-dropped" &&
+      reason.rule === "candidate-excluded" &&
       reason.node === nodeName &&
-      isIneligibleReason(reason.why) &&
-      isTroupeOnlyReason(reason.why),
+      isIneligibleReason(reason.reason) &&
+      isTroupeOnlyReason(reason.reason),
   )
 }
 
-const isIneligibleReason = (why: ExclusionReason): why is IneligibleReason =>
-  typeof why === "string" &&
-  why !== "not-a-member" &&
-  why !== "not-covered" &&
-  why !== "address-of-other-node" &&
-  why !== "no-local-endpoint" &&
-  why !== "link-down" &&
-  why !== "unaware-of-drain"
+const isIneligibleReason = (reason: ExclusionReason): reason is IneligibleReason =>
+  typeof reason === "string" &&
+  reason !== "not-a-member" &&
+  reason !== "not-covered" &&
+  reason !== "address-of-other-node" &&
+  reason !== "no-local-endpoint" &&
+  reason !== "link-down" &&
+  reason !== "drain-unsupported"
 
 function withhold(
   reason: WithdrawalReason,

@@ -16,7 +16,7 @@ export type ElectionFacts =
       readonly spread: Spread
     }
   /** A speaker does not support policies, or fast fail-over is off. MetalLB's order applies. */
-  | { readonly kind: "off"; readonly why: string }
+  | { readonly kind: "off"; readonly reason: string }
 
 export interface NodeSubnets {
   /** True if the node has more subnets than fit into its metadata. */
@@ -25,7 +25,7 @@ export interface NodeSubnets {
 }
 
 export type PolicyReason =
-  | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly why: string }
+  | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
   /** `troupe explain` and `troupe plan` have no access to gossip. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly ElectionPolicy[] }
   /** Several advertisements select the Service, and these do not ask for the policy. */
@@ -61,7 +61,7 @@ export function resolvePolicies(
   if (named.length === 0) return { policies: undefined, reasons: [] }
   if (facts === undefined) return { policies: undefined, reasons: [{ rule: "policies-unknown", policies: named }] }
   if (facts.kind === "off") {
-    return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, why: facts.why }] }
+    return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: facts.reason }] }
   }
   const reasons: PolicyReason[] = []
   const shared = (policy: ElectionPolicy): boolean => {
@@ -149,7 +149,7 @@ export const isPolicyReason = (reason: { readonly rule: string }): reason is Pol
 export function describePolicy(reason: PolicyReason): string {
   switch (reason.rule) {
     case "policies-off":
-      return `election policy ${reason.policies.join(", ")} is off: ${reason.why}`
+      return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`
     case "policies-unknown":
       return `election policy ${reason.policies.join(", ")} is not evaluated here, because it depends on gossip; \`troupe status layer2\` has the leader`
     case "policy-not-shared":

@@ -29,7 +29,7 @@ export type ServiceDecision =
 
 export type ServiceReason =
   | { readonly rule: "deleted" }
-  | { readonly rule: "other-class"; readonly theirs?: string; readonly ours?: string }
+  | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
   | { readonly rule: "not-load-balancer"; readonly type: string }
   | { readonly rule: "no-address" }
   | { readonly rule: "invalid-address"; readonly text: string }
@@ -96,18 +96,18 @@ export function serviceAddresses(
 }
 
 /** Returns true if the Service has this load-balancer class. Undefined matches a Service without a class. */
-export const hasLoadBalancerClass = (service: ServiceFacts, ours: string | undefined): boolean =>
-  service.loadBalancerClass === ours
+export const hasLoadBalancerClass = (service: ServiceFacts, ownClass: string | undefined): boolean =>
+  service.loadBalancerClass === ownClass
 
-function stopped(reason: WithdrawalReason, because: ServiceReason): ServiceVerdict {
-  return { decision: { kind: "stopped", reason }, reasons: [because] }
+function stopped(reason: WithdrawalReason, cause: ServiceReason): ServiceVerdict {
+  return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 
-function otherClass({ loadBalancerClass: theirs }: ServiceFacts, ours: string | undefined): ServiceReason {
+function otherClass({ loadBalancerClass: serviceClass }: ServiceFacts, ownClass: string | undefined): ServiceReason {
   return {
     rule: "other-class",
-    ...(theirs === undefined ? {} : { theirs }),
-    ...(ours === undefined ? {} : { ours }),
+    ...(serviceClass === undefined ? {} : { serviceClass }),
+    ...(ownClass === undefined ? {} : { ownClass }),
   }
 }
 
@@ -117,7 +117,7 @@ export function describeServiceReason(reason: ServiceReason): string {
     case "deleted":
       return "the Service does not exist"
     case "other-class":
-      return `its load-balancer class is ${reason.theirs ?? "unset"}, ours is ${reason.ours ?? "unset"}`
+      return `its load-balancer class is ${reason.serviceClass ?? "unset"}, ours is ${reason.ownClass ?? "unset"}`
     case "not-load-balancer":
       return `its type is ${reason.type}, not LoadBalancer`
     case "no-address":

@@ -11,7 +11,7 @@ import type { ClusterView } from "./cluster-view.ts"
 import { compareRanked, type RankedCandidate, rankedNode } from "./election.ts"
 import { precedenceFor } from "./policies.ts"
 import { serviceAddresses } from "./service.ts"
-import { maxDeadAhead, maxLivingAhead } from "./failover-rank.ts"
+import { maxDeadAhead, maxAliveAhead } from "./failover-rank.ts"
 
 /**
  * The few nodes of a large cluster that decide an election. An election among them has the same leader and the same
@@ -40,8 +40,8 @@ const maxUnabridgedNodes = 8
  * considered: in a small cluster, and during a drain in a mixed ring (see `electorate.ts`).
  */
 export function shortlistFor(input: ElectionInput): Shortlist | undefined {
-  const { nodes, speakers, speakerNodes, nodeName, unaware } = input.view
-  if (nodes.size <= maxUnabridgedNodes || unaware !== undefined || speakers === "unknown") return undefined
+  const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
+  if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = contextOf(input)
   if (context === undefined) return { nodes: [] }
   const candidates: RankedCandidate[] = []
@@ -50,14 +50,14 @@ export function shortlistFor(input: ElectionInput): Shortlist | undefined {
   const pool = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : pool) {
     const ranked = rankedIn(context, node)
-    if (!isBefore(ranked, candidates[maxLivingAhead]) || !hasSpeaker(node, input.view)) continue
+    if (!isBefore(ranked, candidates[maxAliveAhead]) || !hasSpeaker(node, input.view)) continue
     const reason = findExclusionIfAlive(node, context)
     if (reason === "drain-command") insert(drained, ranked, maxDeadAhead)
     else if (reason !== undefined) continue
-    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLivingAhead + 1)
+    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxAliveAhead + 1)
     else insert(dead, ranked, maxDeadAhead)
   }
-  const cutoff = candidates[maxLivingAhead]
+  const cutoff = candidates[maxAliveAhead]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
   const { claims, spread = [] } = precedenceFor(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])

@@ -7,7 +7,7 @@ export interface SpreadEntry {
   /** The nodes that the configuration allows, alive or not, sorted by name. */
   readonly fit: readonly string[]
   /** The nodes that are candidates now. */
-  readonly able: readonly string[]
+  readonly candidates: readonly string[]
 }
 
 /** The distribution of the addresses with the policy `spread`. */
@@ -42,19 +42,19 @@ export function distributeAddresses(entries: readonly SpreadEntry[]): Spread {
   const orphans: SpreadEntry[] = []
   for (const entry of entries) {
     const place = places.get(entry.ip)
-    if (place === undefined || !entry.able.includes(place)) orphans.push(entry)
+    if (place === undefined || !entry.candidates.includes(place)) orphans.push(entry)
     else {
       holders.set(entry.ip, place)
       add(loads, place, 1)
     }
   }
-  layOut(orphans, ({ able }) => able, loads, holders)
+  layOut(orphans, ({ candidates }) => candidates, loads, holders)
 
   const seconds = new Map<Ip, string>()
   const byHolder = Map.groupBy(entries, ({ ip }) => holders.get(ip))
   for (const [holder, held] of byHolder) {
     if (holder === undefined) continue
-    layOut(held, ({ able }) => able.filter((node) => node !== holder), new Map(loads), seconds)
+    layOut(held, ({ candidates }) => candidates.filter((node) => node !== holder), new Map(loads), seconds)
   }
   const orders = entries.map(({ ip }) => {
     const named = [places.get(ip), holders.get(ip), seconds.get(ip)].filter((node) => node !== undefined)

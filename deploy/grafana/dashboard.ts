@@ -59,8 +59,8 @@ const variable = (label: string, title: string) =>
     .current({ selected: true, text: "All", value: "$__all" })
 
 function panelOf(facts: PanelSpec) {
-  const { title, about, unit = "short", emptyText = "Nothing reported" } = facts
-  const panel = builderOf(facts).title(title).description(about).datasource(source).unit(unit).noValue(emptyText)
+  const { title, description, unit = "short", emptyText = "Nothing reported" } = facts
+  const panel = builderOf(facts).title(title).description(description).datasource(source).unit(unit).noValue(emptyText)
   for (const [i, { expr, legend }] of facts.queries.entries()) {
     const query = new DataqueryBuilder()
       .refId("AB"[i] ?? "")

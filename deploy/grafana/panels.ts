@@ -11,7 +11,7 @@ export interface PanelQuery {
 export interface PanelSpec {
   readonly title: string
   /** The panel's description in Grafana. */
-  readonly about: string
+  readonly description: string
   /** The panel type: one number per series (`now`), one row per series (`table`), or a time series (`graph`). */
   readonly shows: "now" | "table" | "graph"
   readonly queries: readonly PanelQuery[]
@@ -44,7 +44,7 @@ export const rows: readonly DashboardRow[] = [
     panels: [
       {
         title: "Services with an address",
-        about: "LoadBalancer Services to which the controller has assigned addresses.",
+        description: "LoadBalancer Services to which the controller has assigned addresses.",
         shows: "now",
         queries: one('sum by () (troupe_services{state="assigned"})', "assigned"),
         ofCluster: true,
@@ -52,7 +52,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Services waiting for an address",
-        about: "Healthy: 0. `troupe diagnose` shows why a Service is pending.",
+        description: "Healthy: 0. `troupe diagnose` shows why a Service is pending.",
         shows: "now",
         queries: one('sum by () (troupe_services{state="waiting"})', "waiting"),
         ofCluster: true,
@@ -61,7 +61,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Addresses that no node announces",
-        about:
+        description:
           "Clients cannot reach these addresses. Healthy: 0. `troupe explain service NAMESPACE/NAME` shows the reason.",
         shows: "now",
         queries: one(
@@ -74,7 +74,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Pools, used",
-        about: "At 100 % new Services wait for an address.",
+        description: "At 100 % new Services wait for an address.",
         shows: "now",
         queries: one("100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total", "{{pool}}"),
         unit: "percent",
@@ -85,7 +85,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Drained nodes",
-        about: "These nodes hand over their addresses and take no new ones.",
+        description: "These nodes hand over their addresses and take no new ones.",
         shows: "now",
         queries: one("sum by (instance, cause) (troupe_draining) > 0", "{{instance}}: {{cause}}"),
         valueNames: ["Active", "Drained"],
@@ -93,7 +93,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "BGP sessions",
-        about: "`troupe status bgp PEER` shows the last error of a session that is down.",
+        description: "`troupe status bgp PEER` shows the last error of a session that is down.",
         shows: "now",
         queries: one("min by (instance, peer, vrf) (metallb_bgp_session_up)", "{{instance}} → {{peer}}"),
         redBelow: 1,
@@ -103,7 +103,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "BFD sessions",
-        about: "Only BGPPeers with a BFD profile have sessions.",
+        description: "Only BGPPeers with a BFD profile have sessions.",
         shows: "now",
         queries: one("min by (instance, peer) (metallb_bfd_session_up)", "{{instance}} → {{peer}}"),
         redBelow: 1,
@@ -113,7 +113,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Which node announces which address",
-        about: "Layer 2: one node for each address. BGP: several nodes are normal.",
+        description: "Layer 2: one node for each address. BGP: several nodes are normal.",
         shows: "table",
         queries: one("max by (service, ip, protocol, node) (metallb_speaker_announced)", ""),
       },
@@ -124,13 +124,13 @@ export const rows: readonly DashboardRow[] = [
     panels: [
       {
         title: "Take-overs",
-        about: "Addresses that a node took over because their previous leader stopped responding.",
+        description: "Addresses that a node took over because their previous leader stopped responding.",
         shows: "graph",
         queries: one("sum by (reason) (increase(troupe_layer2_takeovers_total[5m]))", "{{reason}}"),
       },
       {
         title: "Address conflicts and split brains",
-        about: "Healthy: 0. The Events addressConflict and splitBrain name the hosts.",
+        description: "Healthy: 0. The Events addressConflict and splitBrain name the hosts.",
         shows: "graph",
         queries: [
           { expr: "sum by () (increase(troupe_layer2_conflicts_total[5m]))", legend: "claims by foreign hosts" },
@@ -139,7 +139,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Missed heartbeats",
-        about: "Heartbeat pings that had to be repeated. A few per cent are normal.",
+        description: "Heartbeat pings that had to be repeated. A few per cent are normal.",
         shows: "graph",
         queries: one(
           "100 * sum by (instance) (rate(troupe_layer2_probes_missed_total[5m])) / sum by (instance) (rate(troupe_layer2_probes_sent_total[5m]))",
@@ -149,14 +149,14 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "ARP and NDP requests, top 10 addresses",
-        about: "ARP and NDP requests per address. Includes one reachability check per second for each node.",
+        description: "ARP and NDP requests per address. Includes one reachability check per second for each node.",
         shows: "graph",
         queries: one("topk(10, sum by (ip) (rate(metallb_layer2_requests_received[5m])))", "{{ip}}"),
         unit: "reqps",
       },
       {
         title: "ARP and NDP frames dropped",
-        about: "Frames that are malformed, or that use this node's MAC as their source.",
+        description: "Frames that are malformed, or that use this node's MAC as their source.",
         shows: "graph",
         queries: one("sum by (reason) (rate(troupe_layer2_frames_dropped_total[5m]))", "{{reason}}"),
         unit: "pps",
@@ -168,7 +168,8 @@ export const rows: readonly DashboardRow[] = [
     panels: [
       {
         title: "Prefixes not sent to a router",
-        about: "Healthy: 0. `troupe status bgp PEER --routes` names each prefix that was not sent, with the reason.",
+        description:
+          "Healthy: 0. `troupe status bgp PEER --routes` names each prefix that was not sent, with the reason.",
         shows: "graph",
         queries: one(
           "sum by (instance, peer) (metallb_bgp_pending_prefixes_total - metallb_bgp_announced_prefixes_total)",
@@ -177,20 +178,20 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "UPDATE messages sent",
-        about: "A high rate without changes by users means that a Service or its endpoints are flapping.",
+        description: "A high rate without changes by users means that a Service or its endpoints are flapping.",
         shows: "graph",
         queries: one("rate(metallb_bgp_updates_total[5m])", "{{instance}} → {{peer}}"),
         unit: "mps",
       },
       {
         title: "Sessions lost, per hour",
-        about: "`troupe status bgp PEER` shows the last error.",
+        description: "`troupe status bgp PEER` shows the last error.",
         shows: "graph",
         queries: one("increase(troupe_bgp_session_downs_total[1h])", "{{instance}} → {{peer}}"),
       },
       {
         title: "Routes imported from routers",
-        about: `Only with the annotation ${apiGroup}/import-prefixes on a BGPPeer.`,
+        description: `Only with the annotation ${apiGroup}/import-prefixes on a BGPPeer.`,
         shows: "graph",
         queries: one("sum by (instance) (troupe_kernel_routes)", "{{instance}}"),
       },
@@ -201,7 +202,7 @@ export const rows: readonly DashboardRow[] = [
     panels: [
       {
         title: "Work queue latency, 99th percentile",
-        about: "How long a changed Service waits until the controller reconciles it.",
+        description: "How long a changed Service waits until the controller reconciles it.",
         shows: "graph",
         queries: one(
           "histogram_quantile(0.99, sum by (le, name) (rate(workqueue_queue_duration_seconds_bucket[5m])))",
@@ -211,7 +212,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Decisions",
-        about: "Reconciles by result.",
+        description: "Reconciles by result.",
         shows: "graph",
         queries: one(
           "sum by (controller, result) (rate(controller_runtime_reconcile_total[5m]))",
@@ -221,14 +222,14 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "API server responses",
-        about: "By HTTP status. An occasional 409 is normal. 403 means that a role lacks a permission.",
+        description: "By HTTP status. An occasional 409 is normal. 403 means that a role lacks a permission.",
         shows: "graph",
         queries: one("sum by (code) (rate(rest_client_requests_total[5m]))", "{{code}}"),
         unit: "reqps",
       },
       {
         title: "Which controller assigns addresses",
-        about: "Exactly one has the value 1.",
+        description: "Exactly one has the value 1.",
         shows: "graph",
         queries: one("troupe_leader", "{{instance}}"),
       },
@@ -239,7 +240,7 @@ export const rows: readonly DashboardRow[] = [
     panels: [
       {
         title: "Memory",
-        about: "Resident memory of each Pod.",
+        description: "Resident memory of each Pod.",
         shows: "graph",
         queries: one(
           "process_resident_memory_bytes * on (instance) group by (instance) (troupe_actors)",
@@ -249,7 +250,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "CPU",
-        about: "Cores used by each Pod.",
+        description: "Cores used by each Pod.",
         shows: "graph",
         queries: one(
           "rate(process_cpu_seconds_total[5m]) * on (instance) group by (instance) (troupe_actors)",
@@ -259,7 +260,7 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Event loop lag, 99th percentile",
-        about: "The lag of the main thread. Packets are handled in other threads and are not delayed by it.",
+        description: "The lag of the main thread. Packets are handled in other threads and are not delayed by it.",
         shows: "graph",
         queries: one(
           "nodejs_eventloop_lag_p99_seconds * on (instance) group by (instance) (troupe_actors)",
@@ -269,13 +270,13 @@ export const rows: readonly DashboardRow[] = [
       },
       {
         title: "Actor restarts, per hour",
-        about: "Actors that crashed and were restarted. Healthy: 0. The log of the Pod has the error.",
+        description: "Actors that crashed and were restarted. Healthy: 0. The log of the Pod has the error.",
         shows: "graph",
         queries: one("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
       },
       {
         title: "Speaker stalls, per 10 minutes",
-        about: "How often a speaker was stalled, usually because its node was overloaded.",
+        description: "How often a speaker was stalled, usually because its node was overloaded.",
         shows: "graph",
         queries: one("increase(troupe_layer2_pauses_total[10m])", "{{instance}}"),
       },

@@ -42,8 +42,8 @@ export async function buildImage(
     images.push({
       platform,
       layers: [
-        { what: "runtime", tar: await layerTar(await runtime(platform)) },
-        { what: "troupe", tar: await layerTar([...program, ...(await koffi(project, platform))]) },
+        { description: "runtime", tar: await layerTar(await runtime(platform)) },
+        { description: "troupe", tar: await layerTar([...program, ...(await koffi(project, platform))]) },
       ],
       entrypoint,
       environment: ["PATH=/bin:/", "NODE_ENV=production"],

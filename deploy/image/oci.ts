@@ -15,7 +15,7 @@ export interface Platform {
 export interface PlatformImage {
   readonly platform: Platform
   /** Uncompressed tar archives with a description, base layer first. */
-  readonly layers: readonly { readonly what: string; readonly tar: Uint8Array }[]
+  readonly layers: readonly { readonly description: string; readonly tar: Uint8Array }[]
   readonly entrypoint: readonly string[]
   readonly environment: readonly string[]
 }
@@ -50,7 +50,7 @@ export async function writeArchive(file: string, name: string, images: readonly 
       ...platform,
       config: { Entrypoint: entrypoint, Env: environment, WorkingDir: "/" },
       rootfs: { type: "layers", diff_ids: layers.map((layer) => `sha256:${digestOf("sha256", layer.tar)}`) },
-      history: layers.map(({ what }) => ({ created_by: what })),
+      history: layers.map(({ description }) => ({ created_by: description })),
     })
     const manifest = json(media.manifest, {
       schemaVersion: 2,

@@ -81,11 +81,11 @@ export function goPrograms(module: GoModule): GoPrograms {
 }
 
 /** If `url` is the main module, builds the binaries and prints their directory. */
-export async function buildIfMain(url: string, what: string, { missing, directory }: GoPrograms): Promise<void> {
+export async function buildIfMain(url: string, description: string, { missing, directory }: GoPrograms): Promise<void> {
   if (url !== pathToFileURL(process.argv[1] ?? "").href) return
   const reason = missing()
   if (reason !== undefined) {
-    console.error(`${what} cannot be built: ${reason}`)
+    console.error(`${description} cannot be built: ${reason}`)
     process.exitCode = 1
   } else console.log(await directory())
 }

@@ -21,7 +21,7 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   const addresses = addressesOf(input)
   if (addresses.length > 0 || allocation.kind === "other-class")
     return addresses.map((address) => checkOwner(input, address))
-  if (allocation.kind === "no-valid-pools") return [failed({}, noValidPools(input, allocation.faults))]
+  if (allocation.kind === "no-valid-pools") return [failed({}, noValidPools(input, allocation.errors))]
   const { decision, reasons } = allocation.verdict
   return [
     failed({}, decision.state === "assigned" ? notWritten(input, decision.ingress) : explainUnassigned(input, reasons)),
@@ -29,7 +29,7 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
 }
 
 /** A node's own address works for a Service only while that node announces it. */
-function checkOwner({ nodes, pool, announced, home }: DiagnosisInput, address: string): ServiceCheck {
+function checkOwner({ nodes, pool, announced, installNamespace }: DiagnosisInput, address: string): ServiceCheck {
   const owner = nodes
     .values()
     .find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].some((ip) => ip === address))?.name
@@ -44,25 +44,30 @@ function checkOwner({ nodes, pool, announced, home }: DiagnosisInput, address: s
       effect: `is unreliable at ${address}`,
       reasons: `the address belongs to the node ${owner}`,
       measured,
-      fix: [{ text: "Remove the nodes' addresses from the pool", run: `kubectl -n ${home} edit ipaddresspools` }],
+      fix: [
+        {
+          text: "Remove the nodes' addresses from the pool",
+          run: `kubectl -n ${installNamespace} edit ipaddresspools`,
+        },
+      ],
     },
   )
 }
 
 const effect = "has no address"
 
-function noValidPools({ home }: DiagnosisInput, faults: readonly string[]): Finding {
+function noValidPools({ installNamespace }: DiagnosisInput, errors: readonly string[]): Finding {
   return {
     cause: "pools-invalid",
     effect,
     reasons: "the pool configuration is invalid",
     measured: "the controller has no valid pool configuration",
-    why: faults.slice(0, 5),
-    fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${home}` }],
+    evidence: errors.slice(0, 5),
+    fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
   }
 }
 
-function notWritten({ home, controller }: DiagnosisInput, wanted: readonly string[]): Finding {
+function notWritten({ installNamespace, controller }: DiagnosisInput, wanted: readonly string[]): Finding {
   const measured = `${list(wanted)} is available but has not been assigned`
   if (controller === "does-not-run")
     return {
@@ -70,7 +75,7 @@ function notWritten({ home, controller }: DiagnosisInput, wanted: readonly strin
       effect,
       reasons: "no controller is running",
       measured,
-      fix: [{ text: "Check the controller Pod", run: `kubectl -n ${home} get pods` }],
+      fix: [{ text: "Check the controller Pod", run: `kubectl -n ${installNamespace} get pods` }],
     }
   return {
     cause: "controller-does-not-write",
@@ -78,19 +83,24 @@ function notWritten({ home, controller }: DiagnosisInput, wanted: readonly strin
     effect,
     reasons: "the controller has not assigned one yet",
     measured,
-    why: [
+    evidence: [
       "Assignment normally takes less than a second. The controller may hang, lack permissions or not be the leader.",
     ],
-    fix: [{ text: "Check the controller's log", run: `kubectl -n ${home} logs -l component=controller --tail=50` }],
+    fix: [
+      {
+        text: "Check the controller's log",
+        run: `kubectl -n ${installNamespace} logs -l component=controller --tail=50`,
+      },
+    ],
   }
 }
 
 type Explanation = Omit<Finding, "effect" | "measured">
 
 function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationReason[]): Finding {
-  const last = reasons.findLast(({ kind }) => kind !== "pool-passed-over")
+  const last = reasons.findLast(({ kind }) => kind !== "pool-skipped")
   const explanation = last === undefined ? undefined : explainReason(input, last, reasons)
-  const passedOver = reasons.filter((reason) => reason.kind === "pool-passed-over")
+  const passedOver = reasons.filter((reason) => reason.kind === "pool-skipped")
   const named = requestedPool(input.service) !== ""
   return {
     ...(explanation ?? {
@@ -101,7 +111,7 @@ function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationRe
     }),
     effect,
     measured: last === undefined ? "no address was assigned" : describeAllocationReason(last),
-    why: named ? [] : [...new Set(passedOver.map(describeAllocationReason))].slice(0, 8),
+    evidence: named ? [] : [...new Set(passedOver.map(describeAllocationReason))].slice(0, 8),
   }
 }
 
@@ -110,7 +120,7 @@ function explainReason(
   last: AllocationReason,
   reasons: readonly AllocationReason[],
 ): Explanation | undefined {
-  const { home, service } = input
+  const { installNamespace, service } = input
   switch (last.kind) {
     case "no-pools":
       return (
@@ -118,7 +128,9 @@ function explainReason(
           cause: "no-pools",
           reasons: "there is no IPAddressPool",
           fix: [
-            { text: `Create an IPAddressPool in namespace ${home}, and an L2Advertisement or BGPAdvertisement for it` },
+            {
+              text: `Create an IPAddressPool in namespace ${installNamespace}, and an L2Advertisement or BGPAdvertisement for it`,
+            },
           ],
         }
       )
@@ -151,7 +163,7 @@ function explainReason(
     case "not-kept":
     case "other-pool-requested":
     case "other-addresses-requested":
-    case "pool-passed-over":
+    case "pool-skipped":
     case "assigned":
     case "not-restored":
     case "address-in-use":
@@ -170,7 +182,7 @@ const invalid = ({ service }: DiagnosisInput): Explanation => ({
 
 /** Explains why a requested address or pool was refused. */
 function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation {
-  const { home, service } = input
+  const { installNamespace, service } = input
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
     case "pool-exhausted":
@@ -179,11 +191,11 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
       return (
         misplacedResource(input, ["IPAddressPool"], refusal.pool) ?? {
           cause: "pool-unknown",
-          reasons: `the requested pool ${quoted(refusal.pool)} does not exist in namespace ${home}`,
+          reasons: `the requested pool ${quoted(refusal.pool)} does not exist in namespace ${installNamespace}`,
           fix: [
             {
               text: "Correct the annotation metallb.io/address-pool. To list the pools",
-              run: `kubectl -n ${home} get ipaddresspools`,
+              run: `kubectl -n ${installNamespace} get ipaddresspools`,
             },
           ],
         }
@@ -195,7 +207,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
         fix: [
           {
             text: "Request another pool, or extend serviceAllocation",
-            run: `kubectl -n ${home} edit ipaddresspool ${refusal.pool}`,
+            run: `kubectl -n ${installNamespace} edit ipaddresspool ${refusal.pool}`,
           },
         ],
       }
@@ -203,7 +215,12 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
       return {
         cause: "address-in-no-pool",
         reasons: `the requested address ${list(refusal.addresses)} is in no pool`,
-        fix: [{ text: "Request another address, or add it to a pool", run: `kubectl -n ${home} edit ipaddresspools` }],
+        fix: [
+          {
+            text: "Request another address, or add it to a pool",
+            run: `kubectl -n ${installNamespace} edit ipaddresspools`,
+          },
+        ],
       }
     case "sharing-conflict":
       if (refusal.reasons === "pods")
@@ -223,9 +240,9 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
           },
         ],
       }
-    case "port-taken":
+    case "port-in-use":
       return {
-        cause: "port-taken",
+        cause: "port-in-use",
         reasons: `${refusal.holder} already uses port ${refusal.port} on the shared address`,
         fix: [{ text: "Use another port, or another address", run: edit }],
       }
@@ -262,7 +279,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
 
 /** Tells a pool that is full from one that never had addresses of a required family. */
 function exhausted(
-  { home, pools, service }: DiagnosisInput,
+  { installNamespace, pools, service }: DiagnosisInput,
   refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],
 ): Explanation {
   const lacking = refusals.map(({ pool, wanted }) => {
@@ -274,7 +291,7 @@ function exhausted(
   const full = lacking.filter(({ families }) => families.length === 0)
   const names = unique((full.length > 0 ? full : lacking).map(({ pool }) => pool))
   const subject = `${verb(names, "pool", "pools")} ${list(names)} ${verb(names, "has", "have")}`
-  const run = `kubectl -n ${home} edit ipaddresspool ${names[0] ?? ""}`
+  const run = `kubectl -n ${installNamespace} edit ipaddresspool ${names[0] ?? ""}`
   if (full.length > 0)
     return { cause: "pool-full", reasons: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }
   const families = unique(lacking.flatMap((one) => one.families.map((family) => familyName[family])))
@@ -293,12 +310,12 @@ function exhausted(
 
 /** Explains why no pool assigned an address automatically. */
 function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): Explanation {
-  const skipped = reasons.filter((reason) => reason.kind === "pool-passed-over")
+  const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
   const full = skipped.flatMap(({ reasons }) =>
     reasons !== "auto-assign-off" && reasons.kind === "pool-exhausted" ? [reasons] : [],
   )
   if (full.length > 0) return exhausted(input, full)
-  const { home, service } = input
+  const { installNamespace, service } = input
   const manual = skipped.flatMap(({ pool, reasons }) => (reasons === "auto-assign-off" ? [pool] : []))
   if (manual.length > 0)
     return {
@@ -313,6 +330,11 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
   return {
     cause: "pool-for-others",
     reasons: "all pools are reserved for other namespaces or Services",
-    fix: [{ text: "Add a pool for it, or extend serviceAllocation", run: `kubectl -n ${home} edit ipaddresspools` }],
+    fix: [
+      {
+        text: "Add a pool for it, or extend serviceAllocation",
+        run: `kubectl -n ${installNamespace} edit ipaddresspools`,
+      },
+    ],
   }
 }

@@ -37,13 +37,13 @@ function otherHost(input: DiagnosisInput, address: string, mac: string): Conflic
   return {
     cause: "address-used-by-another-host",
     reasons: `another host answers for the address (MAC ${mac})`,
-    why: addresses.length === 0 ? [] : [`The nodes also know ${mac} as ${list(addresses)}.`],
+    evidence: addresses.length === 0 ? [] : [`The nodes also know ${mac} as ${list(addresses)}.`],
     candidates: [
       { text: "The host has the address, statically or from a DHCP range that overlaps the pool" },
       { text: "The host is a router with proxy ARP, or another load balancer" },
     ],
     fix: [{ text: "Remove the address from that host or from the pool" }],
-    see: [{ text: "The MAC table of the switch shows the port of the host" }],
+    commands: [{ text: "The MAC table of the switch shows the port of the host" }],
   }
 }
 
@@ -64,7 +64,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
             }
           : { text: `Remove the address from ${owner.name} on ${other}` },
       ],
-      see: [{ text: `On ${other}`, run: `ip address show to ${address}` }],
+      commands: [{ text: `On ${other}`, run: `ip address show to ${address}` }],
     }
   if (input.gossipCuts.some((pair) => pair.includes(other) && pair.includes(leader)))
     return {
@@ -74,7 +74,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
         { text: "A firewall blocks TCP or UDP port 7946 between the nodes" },
         {
           text: "The speakers have different gossip keys",
-          run: `kubectl -n ${input.home} logs -l component=speaker --prefix`,
+          run: `kubectl -n ${input.installNamespace} logs -l component=speaker --prefix`,
         },
       ],
       fix: [],

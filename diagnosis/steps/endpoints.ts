@@ -12,9 +12,9 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
   if (!ports.some(({ protocol }) => protocol === "TCP"))
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
   return announcers.flatMap((node) => {
-    const seen = getObservation(input, node, "endpoints")
-    if (seen === undefined) return notProbed(input, node, "endpoints", { node })
-    const used = seen.endpoints.filter(
+    const observation = getObservation(input, node, "endpoints")
+    if (observation === undefined) return notProbed(input, node, "endpoints", { node })
+    const used = observation.endpoints.filter(
       (one) =>
         one.ready &&
         (externalTrafficPolicy !== "Local" || one.node === node) &&
@@ -26,8 +26,8 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
         ? passed(subject, `${all.length} of ${all.length} accept connections on port ${port}`)
         : failed(subject, endpointFailure(input, node, port, all))
     })
-    if (seen.leftOut > 0)
-      return [unknown({ node }, `${plural(seen.leftOut, "endpoint port")} exceeded the probe limit`), ...checks]
+    if (observation.leftOut > 0)
+      return [unknown({ node }, `${plural(observation.leftOut, "endpoint port")} exceeded the probe limit`), ...checks]
     // Terminating endpoints may still serve. The ingress checks show whether they do.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
@@ -63,7 +63,7 @@ function endpointFailure(input: DiagnosisInput, from: string, port: number, all:
       cause: "endpoint-node-unreachable",
       certainty: "probable",
       reasons: `${from} reaches neither the endpoints nor the speaker on ${list(lost)}`,
-      why: ["Kubernetes still lists these endpoints as ready."],
+      evidence: ["Kubernetes still lists these endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
   const acceptsLocally = ({ node = "", address }: ObservedEndpoint) =>

@@ -40,8 +40,8 @@ function checkLayer2(
   const subject = { address, node }
   const protocol = protocolOf(address)
   if (getObservation(input, node, "interfaces") === undefined) return [notProbed(input, node, "interfaces", subject)]
-  const fault = findInterfaceProblem(input, node, address) ?? addressConflict(input, node, all)
-  if (fault !== undefined) return [failed(subject, fault)]
+  const ineligibleReason = findInterfaceProblem(input, node, address) ?? addressConflict(input, node, all)
+  if (ineligibleReason !== undefined) return [failed(subject, ineligibleReason)]
 
   const hasSubnet = attachedTo(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
   const resolutions = all.filter(({ isInSubnet }) => isInSubnet === hasSubnet)
@@ -121,7 +121,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: Resolution): readonly S
         effect: `does not answer clients in ${subnet} at ${address}`,
         reasons: `pool ${pool} is inside the nodes' subnet but is announced by BGP only`,
         measured: `no host answers ${protocol} for ${address}`,
-        why: [`Clients in ${subnet} resolve the address by ${protocol} and do not use the router.`],
+        evidence: [`Clients in ${subnet} resolve the address by ${protocol} and do not use the router.`],
         fix: [
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
           { text: "If all clients are behind the router, name one with --from" },

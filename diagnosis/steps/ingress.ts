@@ -100,13 +100,13 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   if (protocol !== "TCP" && protocol !== "UDP") return untestable(subject, name, `${protocol} is not probed`)
   const all = path.probes.filter((one) => one.protocol === protocol && one.port === port)
   if (all.length === 0) return unknown(subject, `${name} was not probed ${place}`)
-  const because = (reason: string) =>
+  const withReason = (reason: string) =>
     untestable(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
-  if (sent.length === 0) return because("the nodes have no address on the segment")
+  if (sent.length === 0) return withReason("the nodes have no address on the segment")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
-  if (allowed.length === 0) return because("loadBalancerSourceRanges excludes the nodes")
-  const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "came-back")
+  if (allowed.length === 0) return withReason("loadBalancerSourceRanges excludes the nodes")
+  const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return failed(subject, portFailure(input, path, bad))
   if (protocol === "UDP") return untestable(subject, name, `${name} returned no error, so it is open or filtered`)
@@ -120,7 +120,7 @@ function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Finding {
   const [name, place] = [portNames([probe]), placeOf(path)]
   const isRejected = outcome === "refused" || outcome === "unreachable"
   const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
-  const icmp = unreachable === undefined ? "" : `, ICMP from ${unreachable.by}: ${unreachable.why}`
+  const icmp = unreachable === undefined ? "" : `, ICMP from ${unreachable.by}: ${unreachable.reason}`
   const common = { effect: silentAt([address]), measured: `${symptom} (probed from ${from}${icmp})`, fix: [] }
   const slices = `kubectl -n ${namespace} get endpointslices -l kubernetes.io/service-name=${service}`
   if (
@@ -151,9 +151,9 @@ function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Finding {
     ...common,
     certainty: "probable",
     reasons: symptom,
-    see: [{ text: `On ${node}`, run: `tcpdump -ni any host ${address}` }],
+    commands: [{ text: `On ${node}`, run: `tcpdump -ni any host ${address}` }],
   } as const
-  if (protocol === "UDP" && unreachable?.why === icmpReasons.portClosed)
+  if (protocol === "UDP" && unreachable?.reason === icmpReasons.portClosed)
     return {
       ...uncertain,
       cause: "udp-port-closed",
@@ -198,11 +198,11 @@ function findSegmentProblem(
     return {
       cause: "several-interfaces-answer",
       reasons: `${node} answers on ${list([...working, nameOf(mac)])}, and ${problem} ${nameOf(mac)}`,
-      why: [`Clients that cache ${mac}, the MAC of ${nameOf(mac)}, get no answer. Other clients do.`],
+      evidence: [`Clients that cache ${mac}, the MAC of ${nameOf(mac)}, get no answer. Other clients do.`],
       fix: [
         {
           text: `Set interfaces: [${working.join(", ")}] in the L2Advertisement`,
-          run: `kubectl -n ${input.home} edit l2advertisements`,
+          run: `kubectl -n ${input.installNamespace} edit l2advertisements`,
         },
       ],
     }

@@ -27,7 +27,7 @@ function broadcastAddress(input: DiagnosisInput, node: string, address: string):
     fix: [
       {
         text: "Remove the address from the pool",
-        run: `kubectl -n ${input.home} edit ipaddresspool ${input.pool?.name ?? ""}`,
+        run: `kubectl -n ${input.installNamespace} edit ipaddresspool ${input.pool?.name ?? ""}`,
       },
     ],
   }
@@ -44,7 +44,7 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
   const [link] = needed
   if (link === undefined || needed.some(canAnswer)) return undefined
   const { name, restriction = "no-arp", master = "a bridge, bond or VRF" } = link
-  const see = [{ text: `On ${node}`, run: `ip -d link show ${name}` }]
+  const commands = [{ text: `On ${node}`, run: `ip -d link show ${name}` }]
   if (restriction === "down")
     return {
       cause: "interface-down",
@@ -53,7 +53,7 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
         { text: "Check the cable and the switch port" },
         { text: "Until then, move the addresses", run: `troupe drain ${node}` },
       ],
-      see,
+      commands,
     }
   if (restriction === "has-master")
     return {
@@ -62,10 +62,10 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
       fix: [
         {
           text: `Name ${master} instead of ${name} in spec.interfaces`,
-          run: `kubectl -n ${input.home} edit l2advertisements`,
+          run: `kubectl -n ${input.installNamespace} edit l2advertisements`,
         },
       ],
-      see,
+      commands,
     }
   const problem = {
     excluded: "is excluded by the speaker's configuration",
@@ -77,18 +77,18 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
     cause: "interface-unusable",
     reasons: `${name} on ${node} ${problem}`,
     fix: [{ text: "Change that setting, or announce the pool on another interface or by BGP" }],
-    see,
+    commands,
   }
 }
 
 export const missingInterface = (
-  { home }: DiagnosisInput,
+  { installNamespace }: DiagnosisInput,
   node: string,
   names: readonly string[],
 ): InterfaceProblem => ({
   cause: "interface-missing",
   reasons: `the elected node ${node} has no usable interface ${list(names)}`,
-  why: ["The interface does not exist, or the speaker's configuration excludes it."],
-  fix: [{ text: "Correct spec.interfaces", run: `kubectl -n ${home} edit l2advertisements` }],
-  see: [{ text: `On ${node}`, run: "ip -br link" }],
+  evidence: ["The interface does not exist, or the speaker's configuration excludes it."],
+  fix: [{ text: "Correct spec.interfaces", run: `kubectl -n ${installNamespace} edit l2advertisements` }],
+  commands: [{ text: `On ${node}`, run: "ip -br link" }],
 })

@@ -17,16 +17,16 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
     return [unknown({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
     if (isInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
-    const seen = getObservation(input, node, "returnPath")
-    if (seen === undefined) return notProbed(input, node, "returnPath", { node })
+    const observation = getObservation(input, node, "returnPath")
+    if (observation === undefined) return notProbed(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
     const missing = needed.find((probeName) => getObservation(input, node, probeName) === undefined)
     if (missing !== undefined) return notProbed(input, node, missing, { node })
-    const links = ingressLinks(input, node, seen)
+    const links = ingressLinks(input, node, observation)
     if (links.length === 0) return []
     return [
       ...(client === undefined ? [] : [checkClient(input, node, links, client)]),
-      ...(input.client === undefined ? checkRoutedClients(input, node, links, seen) : []),
+      ...(input.client === undefined ? checkRoutedClients(input, node, links, observation) : []),
     ]
   })
   const message =
@@ -89,7 +89,7 @@ function checkClient(
       reasons: `${node} has no route back to the client`,
       measured: `${node} has no route to ${address}${origin}`,
       fix: [{ text: `Add a route or a default route on ${node}`, run: `ip route add ${address} via ROUTER` }],
-      see: [{ text: `On ${node}`, run: `ip route get ${address}` }],
+      commands: [{ text: `On ${node}`, run: `ip route get ${address}` }],
     },
   )
 }
@@ -99,7 +99,7 @@ function checkRoutedClients(
   input: DiagnosisInput,
   node: string,
   links: readonly IngressInterface[],
-  seen: ReturnPathObservation,
+  observation: ReturnPathObservation,
 ): readonly ServiceCheck[] {
   const link = links.find(({ rpFilter }) => rpFilter === 1)
   const route = link?.sources.find(
@@ -107,9 +107,9 @@ function checkRoutedClients(
       gateway !== undefined &&
       links.every(({ sources }) => sources.some((one) => one.prefix === prefix && !one.accepted)),
   )
-  if (link === undefined || route === undefined || seen.reversePathDrops === 0) return []
+  if (link === undefined || route === undefined || observation.reversePathDrops === 0) return []
   const finding = reversePathFilter(node, link, route, route.prefix)
-  if (seen.reversePathDropsNow === 0)
+  if (observation.reversePathDropsNow === 0)
     return [
       unknown(
         { node },

@@ -28,10 +28,10 @@ export function routerProbes(input: DiagnosisInput, plan: ProbePlan): readonly R
   // Each family may have its own routers. If no session has the family, the probes show that the route is missing.
   function peersFor(address: string): readonly string[] {
     const family = address.includes(":") ? "ipv6" : "ipv4"
-    const able = peers.filter((peer) =>
+    const eligible = peers.filter((peer) =>
       sessions.some((one) => one.peer === peer && (one.families?.includes(family) ?? true)),
     )
-    return able.length > 0 ? able : peers
+    return eligible.length > 0 ? eligible : peers
   }
   return addressesOf(input).flatMap((address) =>
     (usesProtocol(input, address, "bgp") ? peersFor(address) : []).map((peer) => ({
@@ -48,10 +48,12 @@ export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly Se
     .filter((node) => getObservation(input, node, "routers") === undefined && !isInapplicable(input, node, "routers"))
     .map((node) => notProbed(input, node, "routers", {}))
   const checks = routerProbes(input, plan).map(({ address, peer, probes }) => {
-    if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "came-back"))
+    if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return passed({ address }, `${peer} forwards packets for ${address}`)
     const filtered: readonly string[] = [icmpReasons.portClosed, icmpReasons.prohibited]
-    const rejected = probes.find(({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.why))
+    const rejected = probes.find(
+      ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
+    )
     if (rejected !== undefined) return failed({ address }, noRoute(rejected))
     // The ingress checks fail if a probe should have been answered.
     return untestable({ address }, `the route on ${peer}`, `no probe confirmed the route on ${peer}`)
@@ -60,13 +62,13 @@ export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly Se
 }
 
 function noRoute({ address, peer, router, unreachable }: RouterObservation): Finding {
-  const isCertain = unreachable?.by === router && unreachable.why === icmpReasons.noRoute
+  const isCertain = unreachable?.by === router && unreachable.reason === icmpReasons.noRoute
   return {
     cause: "router-has-no-route",
     certainty: isCertain ? "certain" : "probable",
     effect: silentAt([address]),
     reasons: `${peer} ${isCertain ? "has no" : "probably has no working"} route to the address, although the BGP session is up`,
-    measured: `${unreachable?.by} replies with an ICMP error (${unreachable?.why})`,
+    measured: `${unreachable?.by} replies with an ICMP error (${unreachable?.reason})`,
     candidates: [
       {
         text: "The router rejects the route because of an import policy, a prefix limit or the next hop. Check its received routes",

@@ -6,15 +6,15 @@ import { getObservation } from "../checks.ts"
 import { byLastAttempt, byNotification, type ErrorCause, type SessionCause, withoutSession } from "../session-error.ts"
 import { addressesOf, plural, silentAt } from "../words.ts"
 
-type SessionFinding = SessionCause & Partial<Pick<Finding, "why" | "candidates" | "fix" | "see">>
+type SessionFinding = SessionCause & Partial<Pick<Finding, "evidence" | "candidates" | "fix" | "commands">>
 
 /** Explains why none of the BGP sessions for the Service's routes is established, by the example of the first. */
 export function sessionsDown(input: DiagnosisInput, first: NodeSession): Finding {
-  const { sessions = [], nowMs, home, announced } = input
+  const { sessions = [], nowMs, installNamespace, announced } = input
   const probed = getObservation(input, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)
   const session = { ...first, ...probed }
   const { node, peer, lostMs, lastError } = session
-  const edit = `kubectl -n ${home} edit bgppeer ${peer}`
+  const edit = `kubectl -n ${installNamespace} edit bgppeer ${peer}`
   const reported = byNotification(first) ?? byLastAttempt(first)
   const finding: SessionFinding = (reported.cause === "bgp-session-down" ? byAttempts(session, edit) : undefined) ?? {
     ...reported,
@@ -23,13 +23,13 @@ export function sessionsDown(input: DiagnosisInput, first: NodeSession): Finding
   const since = lostMs === undefined ? "" : ` (lost ${formatElapsed(nowMs - lostMs)} ago)`
   return {
     fix: [],
-    see: [{ run: `troupe status bgp ${peer}` }],
+    commands: [{ run: `troupe status bgp ${peer}` }],
     ...finding,
     effect: announced.layer2 === undefined ? silentAt(addressesOf(input)) : "is announced by layer 2 only",
     measured: `0 of ${plural(sessions.length, "BGP session")} established${since}`,
     reasons: withoutSession(session, finding),
-    why: [
-      ...(finding.why ?? []),
+    evidence: [
+      ...(finding.evidence ?? []),
       ...passwordChange(session, nowMs),
       ...(lastError === undefined ? [] : [`Last error on ${node}: ${lastError}`]),
     ],
@@ -91,16 +91,16 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
   const { node, attempts, port = 179, address, vrf, authentication = "none" } = session
   if (attempts === undefined) return undefined
   const [plain, other, closed] = [attempts.unsigned, attempts.fromOtherAddress, attempts.toClosedPort].map((attempt) =>
-    "seen" in attempt ? attempt.seen.outcome : attempt.error.reason,
+    "observation" in attempt ? attempt.observation.outcome : attempt.error.reason,
   )
-  const icmp = "seen" in attempts.unsigned ? attempts.unsigned.seen.unreachable : undefined
+  const icmp = "observation" in attempts.unsigned ? attempts.unsigned.observation.unreachable : undefined
   const hasPassword = authentication !== "none"
   const probably = (
     cause: SessionFinding["cause"],
     reasons: string,
-    why: string,
+    evidence: string,
     ...candidates: readonly Advice[]
-  ): SessionFinding => ({ cause, certainty: "probable", reasons, why: [why], candidates })
+  ): SessionFinding => ({ cause, certainty: "probable", reasons, evidence: [evidence], candidates })
   const firewall = {
     text: `A firewall blocks TCP port ${port}. Then nothing arrives on the router`,
     run: `tcpdump -ni any tcp port ${port}`,
@@ -115,13 +115,18 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
       cause: "bgp-no-route-to-router",
       reasons: `because ${node} has no route to the router${vrf === undefined ? "" : ` in VRF ${vrf}`}`,
       fix: [{ text: "Correct peerAddress or vrf, or add a route on the nodes", run: edit }],
-      see: [{ text: `On ${node}`, run: `ip route get ${address}${vrf === undefined ? "" : ` vrf ${vrf}`}` }],
+      commands: [{ text: `On ${node}`, run: `ip route get ${address}${vrf === undefined ? "" : ` vrf ${vrf}`}` }],
     }
   if (icmp !== undefined) {
-    const why = `${icmp.by} replies with an ICMP error (${icmp.why}).`
-    return icmp.why === icmpReasons.prohibited || icmp.why === icmpReasons.portClosed
-      ? probably("bgp-filtered", `probably because a firewall blocks TCP port ${port}`, why, firewall)
-      : probably("bgp-no-route-to-router", "probably because a gateway has no route to the router", why, wrongAddress)
+    const evidence = `${icmp.by} replies with an ICMP error (${icmp.reason}).`
+    return icmp.reason === icmpReasons.prohibited || icmp.reason === icmpReasons.portClosed
+      ? probably("bgp-filtered", `probably because a firewall blocks TCP port ${port}`, evidence, firewall)
+      : probably(
+          "bgp-no-route-to-router",
+          "probably because a gateway has no route to the router",
+          evidence,
+          wrongAddress,
+        )
   }
   if (plain === "refused")
     return { ...byLastAttempt({ port, lastError: "refused" }), ...adviceFor(edit)["bgp-port-closed"] }
@@ -148,10 +153,16 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
       ...filters,
     )
   }
-  const why = `${address} is reachable, but does not answer ${node} on port ${port}.`
+  const evidence = `${address} is reachable, but does not answer ${node} on port ${port}.`
   if (hasPassword && other !== "silent")
-    return probably("bgp-wrong-password", "probably because of a wrong password", why, password, firewall)
+    return probably("bgp-wrong-password", "probably because of a wrong password", evidence, password, firewall)
   if (other === "accepted")
-    return probably("bgp-password-missing", "probably because the router expects a password", why, password, firewall)
-  return probably("bgp-filtered", `probably because a firewall blocks TCP port ${port}`, why, firewall, password)
+    return probably(
+      "bgp-password-missing",
+      "probably because the router expects a password",
+      evidence,
+      password,
+      firewall,
+    )
+  return probably("bgp-filtered", `probably because a firewall blocks TCP port ${port}`, evidence, firewall, password)
 }

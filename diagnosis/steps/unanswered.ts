@@ -38,12 +38,12 @@ export function unanswered(
         { text: "The switch or access point drops them" },
       ],
       fix: [],
-      see: [capture(leader, address)],
+      commands: [capture(leader, address)],
     }
   }
-  const counts = getObservation(input, leader, "requestsHeard")?.find((one) => one.address === address)
+  const counts = getObservation(input, leader, "receivedRequests")?.find((one) => one.address === address)
   const probes = counts?.probes.filter(({ mac }) => attempts.some(({ ownMac }) => ownMac === mac)) ?? []
-  const received = probes.reduce((sum, one) => sum + one.byBroadcast + one.toThisNodeAlone, 0)
+  const received = probes.reduce((sum, one) => sum + one.byBroadcast + one.unicastToThisNode, 0)
   const replied = probes.reduce((sum, one) => sum + one.repliesSent, 0)
   if (!attempts.some(({ forNodeAddress }) => forNodeAddress?.replies.length))
     return {
@@ -59,14 +59,14 @@ export function unanswered(
         { text: `A switch or firewall filters ${protocol}. Then other frames still arrive` },
       ],
       fix: [],
-      see: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
+      commands: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
     }
-  const why = [`${leader} does answer ${protocol} for its own address.`]
-  if (counts === undefined) return { ...losses(input, leader, address).NoReply, measured, why }
+  const evidence = [`${leader} does answer ${protocol} for its own address.`]
+  if (counts === undefined) return { ...losses(input, leader, address).NoReply, measured, evidence }
   return {
     ...losses(input, leader, address)[received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"],
     measured: `${leader} received ${plural(received, "request")} and sent ${plural(replied, "reply", "replies")}, and ${measured}`,
-    why,
+    evidence,
   }
 }
 
@@ -78,7 +78,7 @@ function wrongSegment(
 ): Omit<Loss, "effect"> | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
   const attached = attachedTo(input, leader, address).map(({ name }) => name)
-  const run = `kubectl -n ${input.home} edit l2advertisements`
+  const run = `kubectl -n ${input.installNamespace} edit l2advertisements`
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
@@ -107,7 +107,7 @@ const capture = (node: string, address: string): Advice => ({
 })
 
 /** The places where an exchange can fail, by the reason of the Reachable condition. */
-function losses({ home }: DiagnosisInput, leader: string, address: string) {
+function losses({ installNamespace }: DiagnosisInput, leader: string, address: string) {
   const protocol = protocolOf(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }
   const antiSpoofing = {
@@ -117,7 +117,7 @@ function losses({ home }: DiagnosisInput, leader: string, address: string) {
     text: `The speaker on ${leader} does not announce the address`,
     run: `troupe status layer2 --node ${leader}`,
   }
-  const common = { fix: [], see: [capture(leader, address)] }
+  const common = { fix: [], commands: [capture(leader, address)] }
   return {
     RequestsLost: {
       ...common,
@@ -139,7 +139,7 @@ function losses({ home }: DiagnosisInput, leader: string, address: string) {
       fix: [
         {
           text: "Look for send errors in the speaker's log",
-          run: `kubectl -n ${home} logs -l component=speaker --prefix`,
+          run: `kubectl -n ${installNamespace} logs -l component=speaker --prefix`,
         },
       ],
     },

@@ -45,7 +45,7 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
   let served: KeyPair | undefined
   const lastOutcomes = new Map<CaBundleTarget, string>()
 
-  const reconciler = startReconciler({ what: "webhook certificates", workers: 1, reconcile, log, time })
+  const reconciler = startReconciler({ description: "webhook certificates", workers: 1, reconcile, log, time })
   const mine = { ...secrets(namespace), fieldSelector: `metadata.name=${secretName}` }
   const feeds = [mine, ...caBundleTargets.map(({ collection }) => collection)].map((collection) => {
     const feed = startFeed({ cluster, collection, keep: resourceVersionOf, log, time })
@@ -58,13 +58,13 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
     const kept = await ensureCertificates(secret, time.wallMs(), signal)
     if (!kept.ok) return toReconcileResult(kept.error)
     const { certificates } = kept.value
-    let wrote = kept.value.wrote
+    let hasWritten = kept.value.hasWritten
     let failed: ReconcileResult | undefined
     for (const target of caBundleTargets) {
       const injected = await injectCaBundle(cluster, target, certificates.ca.cert, signal)
       if (!injected.ok) failed = toReconcileResult(injected.error)
       else {
-        wrote ||= injected.value === "written"
+        hasWritten ||= injected.value === "written"
         logOutcome(target, injected.value)
       }
     }
@@ -75,7 +75,7 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
       served = server
       serve(server)
     }
-    return failed ?? { kind: "done", wrote, againMs: checkEveryMs }
+    return failed ?? { kind: "done", hasWritten, requeueAfterMs: checkEveryMs }
   }
 
   function logOutcome(target: CaBundleTarget, outcome: string): void {

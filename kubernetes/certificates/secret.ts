@@ -20,7 +20,7 @@ export interface CertificateSecret {
 
 export interface StoredCertificates {
   readonly certificates: Certificates
-  readonly wrote: boolean
+  readonly hasWritten: boolean
 }
 
 const fieldManager = "MetalLB"
@@ -40,7 +40,7 @@ export async function ensureCertificates(
   const pems = pemsOf(secret)
   const verdict = certificateVerdict(pems, dnsName, nowMs)
   const present = certificatesOf(pems)
-  if (verdict.decision === "keep") return ok({ certificates: present, wrote: false })
+  if (verdict.decision === "keep") return ok({ certificates: present, hasWritten: false })
 
   const reasons = verdict.reasons.map(certificateReasonText)
   log.info("new webhook certificates", { op: "certRotation", secret: `${namespace}/${name}`, reasons })
@@ -55,7 +55,7 @@ export async function ensureCertificates(
       ? { verb: "create", path: collection, ...common }
       : { verb: "update", path: `${collection}/${name}`, ...common },
   )
-  return written.ok ? ok({ certificates, wrote: true }) : err(written.error)
+  return written.ok ? ok({ certificates, hasWritten: true }) : err(written.error)
 }
 
 function pemsOf(secret: JsonObject | undefined): Pems {

@@ -154,8 +154,8 @@ export function createAccessCheck({ cluster, time = realTime, ...rule }: AccessO
 }
 
 // MetalLB's plain manifests lack the right to create reviews. The reason then shows that.
-const unavailable = (what: string, { message }: ApiFailure): AccessResult => ({
+const unavailable = (description: string, { message }: ApiFailure): AccessResult => ({
   kind: "unavailable",
-  text: `${what} failed`,
+  text: `${description} failed`,
   reason: message,
 })

@@ -59,10 +59,16 @@ export class ChartResources {
     this.#options = options
     this.#collections = configurationCollections(namespace)
     const reconcile = (_key: string, signal: AbortSignal) => this.#reconcile(signal)
-    this.#reconciler = startReconciler({ what: "resources of the Helm values", workers: 1, reconcile, log, time })
+    this.#reconciler = startReconciler({
+      description: "resources of the Helm values",
+      workers: 1,
+      reconcile,
+      log,
+      time,
+    })
     const collection = { ...secrets(namespace), fieldSelector: `metadata.name=${secretName}` }
     this.#secret = startFeed({ cluster, collection, keep: (secret) => secret, log, time })
-    this.#secret.listen({ changed: () => this.#reconciler.want(secretName) })
+    this.#secret.listen({ changed: () => this.#reconciler.enqueue(secretName) })
   }
 
   async stop(): Promise<void> {
@@ -72,12 +78,12 @@ export class ChartResources {
 
   async #reconcile(signal: AbortSignal): Promise<ReconcileResult> {
     const [secret] = this.#secret.values.values()
-    if (secret === undefined) return { kind: "done", wrote: false }
-    if (!this.#options.isLeader()) return { kind: "done", wrote: false, againMs: leaderPollMs }
+    if (secret === undefined) return { kind: "done", hasWritten: false }
+    if (!this.#options.isLeader()) return { kind: "done", hasWritten: false, requeueAfterMs: leaderPollMs }
     const problems = await this.#sync(secret, signal)
     if (!problems.ok) return toReconcileResult(problems.error)
     await this.#report(secret, problems.value, signal)
-    return { kind: "done", wrote: false, againMs: resyncMs }
+    return { kind: "done", hasWritten: false, requeueAfterMs: resyncMs }
   }
 
   /** Returns the problems that the user has to fix, or an API failure that is worth a retry. */

@@ -74,7 +74,7 @@ export interface ClusterApiOptions {
 export interface KubernetesClusterApi extends ClusterApi {
   eventCounts(): EventCounts
   /** Relists all Services. The cache can be stale if a watch connection has died unnoticed. */
-  readServicesAgain(): Promise<void>
+  relistServices(): Promise<void>
   /** Maintains the controller's ConfigurationState without reporting a condition. */
   keepConfigurationState(): void
   /** Returns the counters of each reconciler, by the resource that it writes. */
@@ -153,7 +153,7 @@ export function kubernetesClusterApi(
       return { object: isWritten ? object : undefined, facts, publishNotReadyAddresses }
     })
     started.service = feeding
-    feeding.listen({ changed: (key, service) => writer.seen(key, service?.object) })
+    feeding.listen({ changed: (key, service) => writer.observe(key, service?.object) })
     return objectTopic(feeding, (key, service) => (on) => on.service?.(key, service?.facts))
   }
 
@@ -176,7 +176,7 @@ export function kubernetesClusterApi(
       const keep = keepResource(collection, log)
       // Pools are checked for edits of their status.
       const watched: typeof keep = (object, previous) => {
-        if (name === "pools") poolStatuses.seen(object)
+        if (name === "pools") poolStatuses.observe(object)
         return keep(object, previous)
       }
       return [name, feed(collection, watched)]
@@ -273,7 +273,7 @@ export function kubernetesClusterApi(
       for (const writer of writers) writer.forget()
     },
     eventCounts: () => events.counts(),
-    readServicesAgain: async () => started.service?.listAgain(),
+    relistServices: async () => started.service?.relist(),
     keepConfigurationState: () => states.keepWithoutReport(),
     writeCounts: () => ({
       ipaddresspools: poolStatuses.reconciler.counts(),

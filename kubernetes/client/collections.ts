@@ -10,7 +10,7 @@ export interface Collection<Kind extends string = string> {
   readonly labelSelector?: string
   readonly fieldSelector?: string
   /** The project that installs this CRD, if it is not Troupe. */
-  readonly comesWith?: string
+  readonly installedBy?: string
 }
 
 const core = (resource: string, kind: string, namespace?: string): Collection => ({
@@ -73,7 +73,7 @@ const ofFrrK8s = (resource: string, kind: string, namespace?: string): Collectio
   resource,
   kind,
   apiVersion: "frrk8s.metallb.io/v1beta1",
-  comesWith: "frr-k8s",
+  installedBy: "frr-k8s",
 })
 
 export const frrK8s = {

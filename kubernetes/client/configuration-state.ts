@@ -53,16 +53,16 @@ export function createConfigurationStateWriter({
   const { path, resource, apiVersion, kind } = collection
   const desiredByName = new Map<string, DesiredState>()
   const followed = new Set<string>()
-  const reconciler = startReconciler({ what: "ConfigurationState", workers: 1, reconcile, log, time })
+  const reconciler = startReconciler({ description: "ConfigurationState", workers: 1, reconcile, log, time })
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByName.get(name)
-    if (desired === undefined) return { kind: "done", wrote: false }
-    let wrote = false
+    if (desired === undefined) return { kind: "done", hasWritten: false }
+    let hasWritten = false
     const send = async (request: Omit<ApiRequest, "signal">): Promise<Result<JsonObject, ApiFailure>> => {
       const response = await cluster.request({ ...request, signal })
       if (!response.ok) return response
-      wrote ||= request.verb !== "get"
+      hasWritten ||= request.verb !== "get"
       return ok(objectAt(response.value))
     }
     const steps = [ensureExists, ensureMetadata, applyConditions, updateSummary]
@@ -72,7 +72,7 @@ export function createConfigurationStateWriter({
       if (!next.ok) return toReconcileResult(next.error)
       object = next.value
     }
-    return { kind: "done", wrote }
+    return { kind: "done", hasWritten }
   }
 
   interface Round {
@@ -155,7 +155,7 @@ export function createConfigurationStateWriter({
     const node = component === "speaker" ? { "metallb.io/node-name": nodeName } : {}
     const labels = { "metallb.io/component-type": component, ...node }
     desiredByName.set(name, { labels, reports: new Map([...(desiredByName.get(name)?.reports ?? []), ...reports]) })
-    reconciler.want(name)
+    reconciler.enqueue(name)
     if (followed.has(name)) return
     followed.add(name)
     follow({ ...collection, fieldSelector: `metadata.name=${name}` }, () => reconciler.add(name))
@@ -163,9 +163,9 @@ export function createConfigurationStateWriter({
 
   return {
     reconciler,
-    report({ component, nodeName = "", condition, about }: ConfigurationReport): void {
+    report({ component, nodeName = "", condition, source }: ConfigurationReport): void {
       const reports = { condition, reported: timestamp(time.wallMs()) }
-      keep(component, nodeName, new Map([[about ?? component, reports]]))
+      keep(component, nodeName, new Map([[source ?? component, reports]]))
     },
     /** Maintains the controller's object without adding a condition. */
     keepWithoutReport(): void {

@@ -47,7 +47,7 @@ export async function setEndpointReadiness(
     // 422: a `test` operation failed, because the endpoints were reordered.
     if (error) return error.kind === "refused" && error.status === 422 ? { kind: "conflict" } : toReconcileResult(error)
   }
-  return { kind: "done", wrote: patches.length > 0 }
+  return { kind: "done", hasWritten: patches.length > 0 }
 }
 
 /** Builds a JSON Patch (RFC 6902). Unlike an update, it does not conflict with another writer of the same values. */

@@ -7,7 +7,7 @@ export interface EventAggregator {
    * Returns true if the Event should be recorded individually. Otherwise it joins a summary that follows within a
    * second.
    */
-  alone(event: ServiceEvent): boolean
+  shouldRecordSeparately(event: ServiceEvent): boolean
   stop(): void
 }
 
@@ -71,7 +71,7 @@ export function createEventAggregator(time: Time, record: (event: NodeEvent) => 
   }
 
   return {
-    alone(event) {
+    shouldRecordSeparately(event) {
       if (event.gatherOn === undefined) return true
       const kind = kindOf(event)
       if (take(kind)) return true

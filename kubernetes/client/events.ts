@@ -94,7 +94,7 @@ export function createEventRecorder(cluster: Cluster, time: Time): EventRecorder
 
   function record({ key, uid, ...event }: ServiceEvent): void {
     if (stopped.signal.aborted) return
-    if (!aggregator.alone({ key, uid, ...event })) {
+    if (!aggregator.shouldRecordSeparately({ key, uid, ...event })) {
       counts.gathered++
       return
     }

@@ -14,7 +14,7 @@ export interface Feed<T> {
   /** True if the last request found that the CRD is not installed. */
   readonly missing: boolean
   /** Forces a relist, and resolves when it has been delivered. */
-  listAgain(): Promise<void>
+  relist(): Promise<void>
   /** Listeners live as long as the feed. */
   listen(listener: FeedListener<T>): void
   stop(): Promise<void>
@@ -46,7 +46,7 @@ export function startFeed<T>({ cluster, collection, keep, log, time }: FeedOptio
   let warned = false
   let unwatchable = false
   let connection: FeedConnection = { kind: "connecting" }
-  const { resource, kind, apiVersion, comesWith } = collection
+  const { resource, kind, apiVersion, installedBy } = collection
 
   const reflector: Reflector<T> = new Reflector({
     cluster,
@@ -65,7 +65,7 @@ export function startFeed<T>({ cluster, collection, keep, log, time }: FeedOptio
         missing = true
         if (warned) return
         warned = true
-        const install = comesWith === undefined ? "apply deploy/crds" : `install ${comesWith}`
+        const install = installedBy === undefined ? "apply deploy/crds" : `install ${installedBy}`
         log.warn(`the cluster has no CRD for ${kind} (${apiVersion}); ${install}`, {
           resource,
         })
@@ -108,7 +108,7 @@ export function startFeed<T>({ cluster, collection, keep, log, time }: FeedOptio
     listen(listener) {
       listeners.push(listener)
     },
-    listAgain: () => reflector.listAgain(),
+    relist: () => reflector.relist(),
     stop: () => reflector.stop(),
   }
 }

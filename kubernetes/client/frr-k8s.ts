@@ -46,13 +46,13 @@ export function frrK8sHost({
 }: FrrK8sOptions): FrrHost & { readonly reconciler: Reconciler } {
   const name = `metallb-${nodeName}`
   const { path, resource, apiVersion, kind } = frrK8s.configurations(namespace)
-  const reconciler = startReconciler({ what: "FRRConfiguration", workers: 1, reconcile, log, time })
-  const listeners = new Set<(seen: FrrStatus) => void>()
+  const reconciler = startReconciler({ description: "FRRConfiguration", workers: 1, reconcile, log, time })
+  const listeners = new Set<(status: FrrStatus) => void>()
   /** The speaker's latest spec. It becomes `desired` after the debounce time. */
   let wanted: { readonly spec: FrrConfigurationSpec | undefined } | undefined
   let desired: typeof wanted
   /** Changes that are not in `desired` yet. */
-  let burst: { readonly sinceMs: number; readonly calmMs: number; readonly cancel: () => void } | undefined
+  let burst: { readonly sinceMs: number; readonly debounceMs: number; readonly cancel: () => void } | undefined
   let wroteAtMs = Number.NEGATIVE_INFINITY
   let watching: { readonly sessions: Feed<SessionState>; readonly nodes: Feed<NodeState> } | undefined
   /** The API server's reason for rejecting the object. */
@@ -62,7 +62,7 @@ export function frrK8sHost({
   let lastPublished: FrrStatus | undefined
 
   async function reconcile(_key: string, signal: AbortSignal): Promise<ReconcileResult> {
-    if (desired === undefined) return { kind: "done", wrote: false }
+    if (desired === undefined) return { kind: "done", hasWritten: false }
     const { spec } = desired
     const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
     if (!got.ok && !isNotFound(got.error)) return refused(got.error)
@@ -90,13 +90,13 @@ export function frrK8sHost({
       refusal = missing
       publish()
     }
-    return { kind: "done", wrote: false, againMs: crdRetryMs }
+    return { kind: "done", hasWritten: false, requeueAfterMs: crdRetryMs }
   }
 
-  function settled(wrote: boolean): ReconcileResult {
+  function settled(hasWritten: boolean): ReconcileResult {
     refusal = undefined
     publish()
-    return { kind: "done", wrote }
+    return { kind: "done", hasWritten }
   }
 
   function refused(error: ApiFailure): ReconcileResult {
@@ -133,14 +133,14 @@ export function frrK8sHost({
     if (refusal === undefined && problem !== undefined && conflicts?.of !== problem) return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
     const named = others.length === 0 ? "" : `; it conflicts with FRRConfiguration ${others.join(", ")}`
-    const seen: FrrStatus = {
+    const status: FrrStatus = {
       sessions: new Map(watching?.sessions.values.values().map(({ id, session }) => [id, session])),
       announced: node?.announced ?? new Set(),
       ...(problem !== undefined && { problem: `${problem}${named}` }),
     }
-    if (isDeepStrictEqual(seen, lastPublished)) return
-    lastPublished = seen
-    for (const listener of listeners) listener(seen)
+    if (isDeepStrictEqual(status, lastPublished)) return
+    lastPublished = status
+    for (const listener of listeners) listener(status)
   }
 
   /** Lists the conflicting objects, because frr-k8s does not name them. */
@@ -156,15 +156,15 @@ export function frrK8sHost({
   function writeSoon(): void {
     const nowMs = time.monotonicMs()
     const justWritten = nowMs - wroteAtMs < quietMs.afterWrite
-    const { sinceMs = nowMs, calmMs = justWritten ? quietMs.afterWrite : quietMs.first } = burst ?? {}
+    const { sinceMs = nowMs, debounceMs = justWritten ? quietMs.afterWrite : quietMs.first } = burst ?? {}
     burst?.cancel()
-    const waitMs = Math.max(0, Math.min(calmMs, sinceMs + maxDebounceMs - nowMs))
+    const waitMs = Math.max(0, Math.min(debounceMs, sinceMs + maxDebounceMs - nowMs))
     const cancel = time.after(waitMs, () => {
       burst = undefined
       desired = wanted
-      reconciler.want(name)
+      reconciler.enqueue(name)
     })
-    burst = { sinceMs, calmMs, cancel }
+    burst = { sinceMs, debounceMs, cancel }
   }
 
   return {

@@ -37,12 +37,12 @@ export function createPodReadinessWriter(
   log: Log,
   time: Time,
 ) {
-  const reconciler = startReconciler({ what: "readiness of Pods", workers: 2, reconcile, log, time })
+  const reconciler = startReconciler({ description: "readiness of Pods", workers: 2, reconcile, log, time })
   const desiredByNode = new Map<string, "not-ready" | "as-they-are">()
 
   async function reconcile(node: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByNode.get(node)
-    if (desired === undefined) return { kind: "done", wrote: false }
+    if (desired === undefined) return { kind: "done", hasWritten: false }
     const query = { fieldSelector: `spec.nodeName=${node}`, resourceVersion: 0 }
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
@@ -66,11 +66,11 @@ export function createPodReadinessWriter(
     const lateSlices = await writeEndpoints(then, isReady, signal)
     // A lasting error, such as a missing right, is not retried: its back-off would delay the next change of the Pods.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
-    if (failure?.kind === "failed" && failure.lasting)
+    if (failure?.kind === "failed" && failure.isPermanent)
       log.warn("cannot update EndpointSlices", { node, reason: failure.reason })
     else if (failure !== undefined) return failure
     if (isReady && desiredByNode.get(node) === desired) desiredByNode.delete(node)
-    return { kind: "done", wrote: early.wrote || late.wrote }
+    return { kind: "done", hasWritten: early.hasWritten || late.hasWritten }
   }
 
   function writeEndpoints(all: readonly JsonObject[], isReady: boolean, signal: AbortSignal): Promise<ReconcileResult> {
@@ -93,7 +93,7 @@ export function createPodReadinessWriter(
         if (!response.ok && !isNotFound(response.error)) return toReconcileResult(response.error)
       }
     }
-    return { kind: "done", wrote: changes.length > 0 }
+    return { kind: "done", hasWritten: changes.length > 0 }
   }
 
   function write({ pod, ready }: { readonly pod: JsonObject; readonly ready: JsonObject }, signal: AbortSignal) {
@@ -115,7 +115,7 @@ export function createPodReadinessWriter(
     desire(node: string, desired: "not-ready" | "as-they-are"): void {
       if (desiredByNode.get(node) === desired) return
       desiredByNode.set(node, desired)
-      reconciler.want(node)
+      reconciler.enqueue(node)
     },
     forget(): void {
       desiredByNode.clear()

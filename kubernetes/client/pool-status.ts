@@ -15,7 +15,7 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
   const desiredByPool = new Map<string, PoolStatus>()
   const { path, resource } = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
   const reconciler: Reconciler = startReconciler({
-    what: "statuses of pools",
+    description: "statuses of pools",
     workers: 2,
     reconcile,
     log,
@@ -24,15 +24,15 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByPool.get(name)
-    if (desired === undefined) return { kind: "done", wrote: false }
+    if (desired === undefined) return { kind: "done", hasWritten: false }
     const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, exact: true, signal })
     if (!got.ok) {
       // If the pool is recreated, the watch requeues it.
       const gone = isNotFound(got.error)
-      return gone ? { kind: "done", wrote: false } : toReconcileResult(got.error)
+      return gone ? { kind: "done", hasWritten: false } : toReconcileResult(got.error)
     }
     const pool = objectAt(got.value)
-    if (hasStatus(pool, desired, (present, wanted) => present === wanted)) return { kind: "done", wrote: false }
+    if (hasStatus(pool, desired, (present, wanted) => present === wanted)) return { kind: "done", hasWritten: false }
     const { name: _, ...status } = desired
     const put = await cluster.request({
       verb: "update",
@@ -41,7 +41,7 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
       body: { ...pool, status },
       signal,
     })
-    return put.ok ? { kind: "done", wrote: true } : toReconcileResult(put.error)
+    return put.ok ? { kind: "done", hasWritten: true } : toReconcileResult(put.error)
   }
 
   return {
@@ -51,13 +51,13 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
       desiredByPool.set(status.name, status)
       const [oldest] = desiredByPool.keys()
       if (desiredByPool.size > maxPools && oldest !== undefined) desiredByPool.delete(oldest)
-      reconciler.want(status.name)
+      reconciler.enqueue(status.name)
     },
     /**
      * Requeues a pool whose watched status differs. Watched numbers are rounded above 2⁵³, so tiny differences go
      * unnoticed.
      */
-    seen(pool: JsonObject): void {
+    observe(pool: JsonObject): void {
       const name = textOf(objectAt(pool, "metadata")["name"])
       const desired = desiredByPool.get(name)
       if (desired !== undefined && !hasStatus(pool, desired, (present, wanted) => Number(present) === Number(wanted)))

@@ -10,7 +10,7 @@ import { backOffMs, type Time } from "./time.ts"
  */
 export interface Reconciler {
   /** Enqueues a key whose desired state has changed. Does not shorten a back-off after failures. */
-  want(key: string): void
+  enqueue(key: string): void
   /** Enqueues a key whose actual state may have changed. */
   add(key: string): void
   counts(): ReconcilerCounts
@@ -35,16 +35,16 @@ export interface ReconcilerCounts {
 }
 
 export type ReconcileResult =
-  /** `againMs` requeues the key after this delay. */
-  | { readonly kind: "done"; readonly wrote: boolean; readonly againMs?: number }
+  /** `requeueAfterMs` requeues the key after this delay. */
+  | { readonly kind: "done"; readonly hasWritten: boolean; readonly requeueAfterMs?: number }
   /** Another writer changed or deleted the object. */
   | { readonly kind: "conflict" }
-  /** `lasting` marks an error that a quick retry cannot fix. */
-  | { readonly kind: "failed"; readonly reason: string; readonly lasting: boolean; readonly retryAfterMs?: number }
+  /** `isPermanent` marks an error that a quick retry cannot fix. */
+  | { readonly kind: "failed"; readonly reason: string; readonly isPermanent: boolean; readonly retryAfterMs?: number }
 
 export interface ReconcilerOptions {
   /** Names the objects in log messages, such as `statuses of pools`. */
-  readonly what: string
+  readonly description: string
   readonly workers: number
   readonly reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult>
   readonly log: Log
@@ -67,10 +67,10 @@ const maxBackOffKeys = 10_000
 // Each consecutive repair beyond this number doubles the delay.
 const freeRestores = 8
 const quietMs = 60_000
-const lastingCapMs = 300_000
+const maxPermanentBackoffMs = 300_000
 const loggedReasons = 20
 
-export function startReconciler({ what, workers, reconcile, log, time }: ReconcilerOptions): Reconciler {
+export function startReconciler({ description, workers, reconcile, log, time }: ReconcilerOptions): Reconciler {
   const ready = new Set<string>()
   const delayed = new Map<string, { readonly atMs: number; readonly cancel: () => void }>()
   const active = new Set<string>()
@@ -86,7 +86,7 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
   let stopped = false
   let current = new AbortController()
 
-  function want(key: string): void {
+  function enqueue(key: string): void {
     if (stopped) return
     wanted.add(key)
     add(key)
@@ -148,8 +148,8 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
     try {
       return await reconcile(key, signal)
     } catch (error) {
-      log.error(`writing the ${what} failed`, { key, error })
-      return { kind: "failed", reason: "internal error", lasting: true }
+      log.error(`writing the ${description} failed`, { key, error })
+      return { kind: "failed", reason: "internal error", isPermanent: true }
     }
   }
 
@@ -165,7 +165,7 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
     if (result.kind === "done") {
       backOff.failures = 0
       recovered(key)
-      if (result.wrote) {
+      if (result.hasWritten) {
         counts.writes++
         if (restoring) {
           backOff.restored = nowMs - backOff.lastRestoredMs > quietMs ? 1 : backOff.restored + 1
@@ -174,11 +174,11 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
           if (beyond > 0) backOff.undoneUntilMs = nowMs + backOffMs(beyond, time.random())
         }
       }
-      if (result.againMs !== undefined) requeueAfter(key, result.againMs)
+      if (result.requeueAfterMs !== undefined) requeueAfter(key, result.requeueAfterMs)
     } else {
       counts.retries++
       if (!restoring) wanted.add(key)
-      const capMs = result.kind === "failed" && result.lasting ? lastingCapMs : undefined
+      const capMs = result.kind === "failed" && result.isPermanent ? maxPermanentBackoffMs : undefined
       const waitMs = backOffMs(backOff.failures++, time.random(), capMs)
       const atLeastMs = result.kind === "failed" ? (result.retryAfterMs ?? 0) : 0
       backOff.failedUntilMs = nowMs + Math.max(waitMs, atLeastMs)
@@ -192,13 +192,13 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
     failing.add(key)
     if (reasons.has(reason) || reasons.size >= loggedReasons) return
     reasons.add(reason)
-    log.warn(`cannot write the ${what}; trying again`, { key, reason })
+    log.warn(`cannot write the ${description}; trying again`, { key, reason })
   }
 
   function recovered(key: string): void {
     if (!failing.delete(key) || failing.size > 0) return
     reasons.clear()
-    log.info(`the ${what} can be written again`)
+    log.info(`the ${description} can be written again`)
   }
 
   function remember(key: string, backOff: BackOffState): void {
@@ -217,7 +217,7 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
   }
 
   return {
-    want,
+    enqueue,
     add,
     forget,
     counts: () => ({
@@ -238,15 +238,15 @@ export function startReconciler({ what, workers, reconcile, log, time }: Reconci
 
 function resultOf(result: ReconcileResult): WorkResult {
   if (result.kind !== "done") return "error"
-  return result.againMs === undefined ? "success" : "requeue_after"
+  return result.requeueAfterMs === undefined ? "success" : "requeue_after"
 }
 
 /** Converts a failed request to a reconcile result. */
 export function toReconcileResult(error: ApiFailure): ReconcileResult {
-  if (error.kind === "unreachable") return { kind: "failed", reason: error.message, lasting: false }
+  if (error.kind === "unreachable") return { kind: "failed", reason: error.message, isPermanent: false }
   // A missing CRD also gives 404, and its watch logs that.
   if (error.status === 409 || error.status === 404) return { kind: "conflict" }
   const { status, message, retryAfterMs } = error
-  const lasting = status < 500 && status !== 408 && status !== 429
-  return omitUndefined({ kind: "failed", reason: message, lasting, retryAfterMs })
+  const isPermanent = status < 500 && status !== 408 && status !== 429
+  return omitUndefined({ kind: "failed", reason: message, isPermanent, retryAfterMs })
 }

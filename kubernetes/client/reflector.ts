@@ -65,7 +65,7 @@ export class Reflector<T> {
   /** A watch was open, and none has been forbidden since. */
   #mayWatch = false
   #failures = 0
-  /** Callers of `listAgain` whose list has not started yet. */
+  /** Callers of `relist` whose list has not started yet. */
   #waiters: readonly (() => void)[] = []
   #currentWatch: AbortController | undefined
 
@@ -84,7 +84,7 @@ export class Reflector<T> {
   }
 
   /** Forces a relist. Resolves when a list that started after this call has been delivered. */
-  listAgain(): Promise<void> {
+  relist(): Promise<void> {
     const listed = Promise.withResolvers<void>()
     this.#waiters = [...this.#waiters, listed.resolve]
     this.#currentWatch?.abort()
@@ -246,7 +246,7 @@ export class Reflector<T> {
         const current = resourceVersionOf(page.value)
         if (signal.aborted || !(Number.parseInt(current, 10) < Number(from))) return
         this.#on.disconnected(`${this.#collection.resource}: the resourceVersion went back from ${from} to ${current}`)
-        return this.listAgain()
+        return this.relist()
       }
       await pause(this.#time, backOffMs(failures, this.#time.random()), signal)
     }

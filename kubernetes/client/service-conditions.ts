@@ -11,13 +11,13 @@ import type { Time } from "./time.ts"
 
 /** Reconciles individual conditions of Services. Skips a Service that is not cached or has another UID. */
 export function createServiceConditionWriter(writer: StatusWriter, log: Log, time: Time) {
-  const reconciler = startReconciler({ what: "conditions of Services", workers: 1, reconcile, log, time })
+  const reconciler = startReconciler({ description: "conditions of Services", workers: 1, reconcile, log, time })
   /** By the type of the condition. */
   const desired = new Map<string, DesiredServiceConditions["services"]>()
 
   async function reconcile(key: string): Promise<ReconcileResult> {
     const service = writer.newest(key)
-    if (service === undefined) return { kind: "done", wrote: false }
+    if (service === undefined) return { kind: "done", hasWritten: false }
     const present = listOf(objectAt(service, "status")["conditions"]).filter(isObject)
     const changed: Record<string, ServiceCondition> = {}
     for (const [type, services] of desired) {
@@ -27,7 +27,7 @@ export function createServiceConditionWriter(writer: StatusWriter, log: Log, tim
       if (Object.entries(wanted.condition).some(([field, value]) => entry?.[field] !== value))
         changed[type] = wanted.condition
     }
-    if (Object.keys(changed).length === 0) return { kind: "done", wrote: false }
+    if (Object.keys(changed).length === 0) return { kind: "done", hasWritten: false }
     return reconciledBy(await writer.writeConditions(key, service, changed))
   }
 
@@ -37,7 +37,7 @@ export function createServiceConditionWriter(writer: StatusWriter, log: Log, tim
       const before = desired.get(type)
       desired.set(type, services)
       for (const [key, wanted] of services) {
-        if (!isDeepStrictEqual(before?.get(key), wanted)) reconciler.want(key)
+        if (!isDeepStrictEqual(before?.get(key), wanted)) reconciler.enqueue(key)
       }
     },
     forget(): void {
@@ -49,7 +49,7 @@ export function createServiceConditionWriter(writer: StatusWriter, log: Log, tim
 
 function reconciledBy(outcome: WriteOutcome): ReconcileResult {
   if (outcome.kind === "conflict") return outcome
-  if (outcome.kind !== "failed") return { kind: "done", wrote: outcome.kind === "written" }
+  if (outcome.kind !== "failed") return { kind: "done", hasWritten: outcome.kind === "written" }
   const { message, retryAfterMs } = outcome
-  return omitUndefined({ kind: "failed", reason: message, lasting: false, retryAfterMs })
+  return omitUndefined({ kind: "failed", reason: message, isPermanent: false, retryAfterMs })
 }

@@ -60,7 +60,7 @@ export function createServiceStatusWriter({
 }: ServiceStatusesOptions) {
   const names = kinds[kind]
   const { path, resource, apiVersion } = metallbCollection(namespace, names.resource, names.kind)
-  const reconciler = startReconciler({ what: `${names.kind} objects`, workers: 4, reconcile, log, time })
+  const reconciler = startReconciler({ description: `${names.kind} objects`, workers: 4, reconcile, log, time })
   let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
   let following: Feed<StatusObject> | undefined
   const ofService = new Map<ServiceKey, Map<string, StatusObject>>()
@@ -71,7 +71,7 @@ export function createServiceStatusWriter({
   const deleted = new Set<string>()
 
   async function reconcile(service: ServiceKey, signal: AbortSignal): Promise<ReconcileResult> {
-    if (desired === undefined || following?.listed !== true) return { kind: "done", wrote: false }
+    if (desired === undefined || following?.listed !== true) return { kind: "done", hasWritten: false }
     const list = desired.services.get(service)
     const { nodeName } = desired
     const none = list === undefined || (kind === "bgp" && list.length === 0)
@@ -81,13 +81,13 @@ export function createServiceStatusWriter({
     const checked = await refreshWritten(service, signal)
     if (!checked.ok) return toReconcileResult(checked.error)
     const plan = planStatus(wanted, known(service), owner.value)
-    if (isEmptyPlan(plan)) return { kind: "done", wrote: false, ...requeueIfPending(service) }
+    if (isEmptyPlan(plan)) return { kind: "done", hasWritten: false, ...requeueIfPending(service) }
     const done = await perform(plan, wanted, owner.value, signal)
     if (!done.ok) return toReconcileResult(done.error)
-    return { kind: "done", wrote: true, ...requeueIfPending(service) }
+    return { kind: "done", hasWritten: true, ...requeueIfPending(service) }
   }
 
-  const requeueIfPending = (service: ServiceKey) => (written.has(service) ? { againMs: watchLagMs } : {})
+  const requeueIfPending = (service: ServiceKey) => (written.has(service) ? { requeueAfterMs: watchLagMs } : {})
 
   /** Rereads written objects that the watch has not delivered in time. */
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
@@ -174,8 +174,8 @@ export function createServiceStatusWriter({
   function remember(service: ServiceKey, response: unknown): StatusObject | undefined {
     const object = parseStatusObject(kind, objectAt(response))
     if (object === undefined) return undefined
-    const seen = ofService.get(service)?.get(object.name)
-    if (seen?.uid === object.uid && isAtLeast(seen.resourceVersion, object.resourceVersion)) return object
+    const cached = ofService.get(service)?.get(object.name)
+    if (cached?.uid === object.uid && isAtLeast(cached.resourceVersion, object.resourceVersion)) return object
     const ours = written.get(service) ?? new Map<string, StatusObject & { readonly readMs: number }>()
     written.set(service, ours.set(object.name, { ...object, readMs: time.monotonicMs() }))
     return object
@@ -199,11 +199,11 @@ export function createServiceStatusWriter({
         })
       return found
     })
-    started.listen({ changed: seen, listed: all })
+    started.listen({ changed: cached, listed: all })
     return started
   }
 
-  function seen(key: string, object: StatusObject | undefined): void {
+  function cached(key: string, object: StatusObject | undefined): void {
     const name = key.slice(key.indexOf("/") + 1)
     const before = serviceOf.get(name)
     if (before !== undefined && before !== object?.service) {
@@ -242,10 +242,10 @@ export function createServiceStatusWriter({
       for (const [service, unsorted] of next.services) {
         const [old, list] = [services.get(service), [...new Set(unsorted)].sort()]
         services.set(service, list)
-        if (!isFirst && (old === undefined || !isSameList(old, list))) reconciler.want(service)
+        if (!isFirst && (old === undefined || !isSameList(old, list))) reconciler.enqueue(service)
       }
       for (const service of next.removed ?? services.keys().filter((key) => !next.services.has(key))) {
-        if (services.delete(service)) reconciler.want(service)
+        if (services.delete(service)) reconciler.enqueue(service)
       }
       if (isFirst) all()
     },

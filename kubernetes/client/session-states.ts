@@ -36,7 +36,7 @@ const crdRetryMs = 90_000
 export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log, time }: SessionStatesOptions) {
   const collection = sessionStateCollection(namespace)
   const { path, resource, apiVersion, kind } = collection
-  const reconciler = startReconciler({ what: "BGPSessionState objects", workers: 2, reconcile, log, time })
+  const reconciler = startReconciler({ description: "BGPSessionState objects", workers: 2, reconcile, log, time })
   let desired: DesiredSessionStates | undefined
   let following: Feed<JsonObject> | undefined
 
@@ -48,18 +48,18 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
   }
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
-    if (desired === undefined || following?.listed !== true) return { kind: "done", wrote: false }
-    if (following.missing) return { kind: "done", wrote: false, againMs: crdRetryMs }
-    let wrote = false
+    if (desired === undefined || following?.listed !== true) return { kind: "done", hasWritten: false }
+    if (following.missing) return { kind: "done", hasWritten: false, requeueAfterMs: crdRetryMs }
+    let hasWritten = false
     const send: Round["send"] = async (request) => {
       const response = await cluster.request({ ...request, signal })
-      if (response.ok) wrote ||= request.verb !== "get"
+      if (response.ok) hasWritten ||= request.verb !== "get"
       return response.ok ? ok(objectAt(response.value)) : response
     }
     const wanted = wantedFor(name, desired)
     if (wanted === undefined) {
       const removed = await remove(name, send)
-      return removed.ok ? { kind: "done", wrote } : toReconcileResult(removed.error)
+      return removed.ok ? { kind: "done", hasWritten } : toReconcileResult(removed.error)
     }
     const owner = await ownPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
@@ -70,7 +70,7 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
       if (!next.ok) return toReconcileResult(next.error)
       object = next.value
     }
-    return { kind: "done", wrote }
+    return { kind: "done", hasWritten }
   }
 
   async function ensureExists({ name, wanted, owner, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
@@ -143,7 +143,7 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
       if (before === undefined) return all()
       for (const peer of new Set([...before.keys(), ...next.sessions.keys()])) {
         if (isDeepStrictEqual(before.get(peer), next.sessions.get(peer))) continue
-        reconciler.want(nameOf(next.nodeName, peer))
+        reconciler.enqueue(nameOf(next.nodeName, peer))
       }
     },
     forget(): void {

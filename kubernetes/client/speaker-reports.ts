@@ -24,12 +24,12 @@ export function createReportWriter<Report extends { readonly nodeName: string }>
   { cluster, namespace, ownPod, log, time }: SpeakerReportsOptions,
   { isUrgent = false } = {},
 ) {
-  const reconciler = startReconciler({ what: kind, workers: 1, reconcile, log, time })
+  const reconciler = startReconciler({ description: kind, workers: 1, reconcile, log, time })
   let report: Report | undefined
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const first = report
-    if (first === undefined) return { kind: "done", wrote: false }
+    if (first === undefined) return { kind: "done", hasWritten: false }
     const owner = await ownPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
     const send = (signal: AbortSignal) =>
@@ -49,10 +49,10 @@ export function createReportWriter<Report extends { readonly nodeName: string }>
         signal,
       })
     const response = await (isUrgent ? hedge(send, time, signal) : send(signal))
-    if (response.ok) return { kind: "done", wrote: true }
+    if (response.ok) return { kind: "done", hasWritten: true }
     const { error } = response
     if (isNotFound(error))
-      return { kind: "failed", reason: `the cluster has no ${kind}: apply deploy/crds`, lasting: true }
+      return { kind: "failed", reason: `the cluster has no ${kind}: apply deploy/crds`, isPermanent: true }
     return toReconcileResult(error)
   }
 
@@ -60,7 +60,7 @@ export function createReportWriter<Report extends { readonly nodeName: string }>
     reconciler,
     report(next: Report): void {
       report = next
-      reconciler.want(next.nodeName)
+      reconciler.enqueue(next.nodeName)
     },
     forget(): void {
       report = undefined

@@ -34,11 +34,11 @@ export function statusWriter(cluster: Cluster, time: Time, known: (key: string) 
     if (!response.ok) return outcomeOf(response.error)
     if (!isObject(response.value)) return { kind: "failed", message: "the API server's response is not a Service" }
     // Keep the result until the watch delivers this version or a newer one, which it may already have done.
-    const seen = known(key)
+    const cached = known(key)
     if (
-      seen !== undefined &&
-      uidOf(seen) === uidOf(response.value) &&
-      !isAtLeast(versionOf(seen), versionOf(response.value))
+      cached !== undefined &&
+      uidOf(cached) === uidOf(response.value) &&
+      !isAtLeast(versionOf(cached), versionOf(response.value))
     )
       written.set(key, response.value)
     return { kind: "written", resourceVersion: versionOf(response.value) }
@@ -65,7 +65,7 @@ export function statusWriter(cluster: Cluster, time: Time, known: (key: string) 
     writeConditions: (key: ServiceKey, service: JsonObject, conditions: Conditions): Promise<WriteOutcome> =>
       put(key, changedStatus(service, { conditions: withConditions(service, conditions, time.wallMs()) })),
     /** Handles a watch event. `object` is undefined if the Service was deleted. */
-    seen(key: string, object: JsonObject | undefined): void {
+    observe(key: string, object: JsonObject | undefined): void {
       const own = written.get(key)
       if (own === undefined) return
       // Our write overrides the cache until the watch delivers that version or a newer one.

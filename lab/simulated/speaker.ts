@@ -57,7 +57,7 @@ export function startSimulatedSpeaker(
     ended,
     kill(signal) {
       network.killProcess(host)
-      killed.resolve({ reason: signal, gaveUp: true })
+      killed.resolve({ reason: signal, hasFailed: true })
     },
   }
 }

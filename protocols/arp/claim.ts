@@ -8,8 +8,8 @@ import { type ArpError, arpFrame, decodeArp, operations } from "./packet.ts"
 export type ArpClaimError =
   | ArpError
   | Truncated
-  | { readonly kind: "ether-type"; readonly got: number }
-  | { readonly kind: "operation"; readonly got: number }
+  | { readonly kind: "ether-type"; readonly actual: number }
+  | { readonly kind: "operation"; readonly actual: number }
   /** An ordinary request, which claims no address. */
   | { readonly kind: "not-gratuitous" }
   /** An ARP Probe, whose sender has no address yet (RFC 5227 §2.1.1). */
@@ -20,13 +20,13 @@ export function decodeArpClaim(bytes: Uint8Array): Result<Claim, ArpClaimError> 
   const frame = decodeFrame(bytes)
   if (!frame.ok) return frame
   const { destination, etherType, payload } = frame.value
-  if (etherType !== etherTypes.arp) return err({ kind: "ether-type", got: etherType })
+  if (etherType !== etherTypes.arp) return err({ kind: "ether-type", actual: etherType })
   const packet = decodeArp(payload)
   if (!packet.ok) return packet
   const { operation, senderIp, senderMac, targetIp } = packet.value
   if (operation === operations.request) {
     if (senderIp !== targetIp) return err({ kind: "not-gratuitous" })
-  } else if (operation !== operations.reply) return err({ kind: "operation", got: operation })
+  } else if (operation !== operations.reply) return err({ kind: "operation", actual: operation })
   if (senderIp === "0.0.0.0") return err({ kind: "probe" })
   // A reply to an announcement also has equal sender and target addresses, but it is unicast.
   return ok({ ip: senderIp, mac: senderMac, gratuitous: senderIp === targetIp && isGroupMac(destination) })

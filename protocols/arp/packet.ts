@@ -18,18 +18,18 @@ export interface ArpPacket {
 
 export type ArpError =
   | Truncated
-  | { readonly kind: "hardware-type"; readonly got: number }
-  | { readonly kind: "protocol-type"; readonly got: number }
+  | { readonly kind: "hardware-type"; readonly actual: number }
+  | { readonly kind: "protocol-type"; readonly actual: number }
   | { readonly kind: "address-lengths"; readonly hardware: number; readonly protocol: number }
 
 /** Decodes an ARP packet (RFC 826) and ignores padding. The MAC addresses are views into `payload`. Never throws. */
 export function decodeArp(payload: Uint8Array): Result<ArpPacket, ArpError> {
-  if (payload.length < packetLength) return err({ kind: "truncated", need: packetLength, got: payload.length })
+  if (payload.length < packetLength) return err({ kind: "truncated", need: packetLength, actual: payload.length })
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength)
   const hardwareType = view.getUint16(0)
-  if (hardwareType !== ethernetHardware) return err({ kind: "hardware-type", got: hardwareType })
+  if (hardwareType !== ethernetHardware) return err({ kind: "hardware-type", actual: hardwareType })
   const protocolType = view.getUint16(2)
-  if (protocolType !== etherTypes.ipv4) return err({ kind: "protocol-type", got: protocolType })
+  if (protocolType !== etherTypes.ipv4) return err({ kind: "protocol-type", actual: protocolType })
   const [hardware, protocol] = [view.getUint8(4), view.getUint8(5)]
   if (hardware !== 6 || protocol !== 4) return err({ kind: "address-lengths", hardware, protocol })
   return ok({

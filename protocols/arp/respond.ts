@@ -7,7 +7,7 @@ import { type ArpError, arpFrame, decodeArp, operations } from "./packet.ts"
 /** The reasons for not replying to an ARP frame. */
 export type ArpDrop =
   | { readonly reason: "malformed"; readonly error: ArpError | Truncated }
-  | { readonly reason: "ether-type"; readonly got: number }
+  | { readonly reason: "ether-type"; readonly actual: number }
   /** The packet is a reply or has an unknown operation. */
   | { readonly reason: "arp-reply"; readonly operation: number }
   /** The source is this interface's MAC: a looped or spoofed frame. */
@@ -43,7 +43,7 @@ export function respond(request: Uint8Array, mac: Uint8Array, answers: Responder
   const frame = decodeFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
-  if (etherType !== etherTypes.arp) return { decision: "drop", reason: "ether-type", got: etherType }
+  if (etherType !== etherTypes.arp) return { decision: "drop", reason: "ether-type", actual: etherType }
   const packet = decodeArp(payload)
   if (!packet.ok) return { decision: "drop", reason: "malformed", error: packet.error }
   const { operation, senderMac, senderIp, targetIp: target } = packet.value

@@ -44,8 +44,8 @@ export interface Packet {
 }
 
 export type DecodeError =
-  | { readonly kind: "truncated"; readonly need: number; readonly got: number }
-  | { readonly kind: "bad-version"; readonly got: number }
+  | { readonly kind: "truncated"; readonly need: number; readonly actual: number }
+  | { readonly kind: "bad-version"; readonly actual: number }
   | { readonly kind: "bad-length"; readonly length: number; readonly payload: number }
   | { readonly kind: "zero-multiplier" }
   | { readonly kind: "multipoint" }
@@ -69,10 +69,10 @@ const flag = {
  * throws.
  */
 export function decode(bytes: Uint8Array): Result<Packet, DecodeError> {
-  if (bytes.length < packetLength) return err({ kind: "truncated", need: packetLength, got: bytes.length })
+  if (bytes.length < packetLength) return err({ kind: "truncated", need: packetLength, actual: bytes.length })
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const first = view.getUint8(0)
-  if (first >> 5 !== version) return err({ kind: "bad-version", got: first >> 5 })
+  if (first >> 5 !== version) return err({ kind: "bad-version", actual: first >> 5 })
   const second = view.getUint8(1)
   const has = (bit: number): boolean => (second & bit) !== 0
   const length = view.getUint8(3)

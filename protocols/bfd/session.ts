@@ -71,7 +71,7 @@ export const newSession = (settings: Settings, localDiscriminator: number): Sess
   receiveUs: settings.requiredMinRxUs,
   poll: "none",
   pacedUs: 0,
-  echo: { active: false, sequence: 0, proven: false },
+  echo: { active: false, sequence: 0, hasReturned: false },
 })
 
 /** Applies an event and returns the next session with its effects. `random` is uniform in 0 … 2³²−1. */
@@ -103,9 +103,9 @@ function onTimer(session: Session, timer: Timer, random: number): Step {
       return transmit({ ...session, pacedUs: 0 }, random)
     case "detect": {
       // RFC 5880 §6.8.1: the remote discriminator is cleared after a Detection Time, in any state.
-      const alone = forgetRemote(session)
-      if (session.state === "down" || session.state === "admin-down") return pace(alone, random)
-      return changeState(alone, "down", diagnostic.detectionTimeExpired, random)
+      const withoutRemote = forgetRemote(session)
+      if (session.state === "down" || session.state === "admin-down") return pace(withoutRemote, random)
+      return changeState(withoutRemote, "down", diagnostic.detectionTimeExpired, random)
     }
     case "echo":
       return sendEcho(session)
@@ -150,25 +150,25 @@ const remoteIn = (packet: Packet): RemoteState => ({
 /** Applies the new intervals when the Final bit arrives (RFC 5880 §6.5). */
 function endPollSequence(session: Session, final: boolean): Session {
   if (!final || session.poll === "none") return session
-  if (session.poll === "again") return { ...session, poll: "sent" }
+  if (session.poll === "repeat") return { ...session, poll: "sent" }
   return { ...session, poll: "none", transmitUs: session.desiredMinTxUs, receiveUs: session.requiredMinRxUs }
 }
 
 /** Changes the state and sends a Control packet at once (RFC 5880 §6.8.7). */
 function changeState(session: Session, to: State, diagnosticCode: number, random: number): Step {
   const { state: from, settings } = session
-  const there = { ...session, state: to, diagnostic: diagnosticCode }
+  const changed = { ...session, state: to, diagnostic: diagnosticCode }
   const next =
     to === "up"
-      ? advertise(there, settings.desiredMinTxUs, settings.requiredMinRxUs)
-      : advertise(there, desiredWhileDown(settings), settings.requiredMinRxUs)
+      ? advertise(changed, settings.desiredMinTxUs, settings.requiredMinRxUs)
+      : advertise(changed, desiredWhileDown(settings), settings.requiredMinRxUs)
   return chain([next, [{ kind: "state-changed", from, to }]], (now) => transmit(now, random), adjustEcho)
 }
 
 function changeSettings(before: Session, settings: Settings, random: number): Step {
   const desired = before.state === "up" ? settings.desiredMinTxUs : desiredWhileDown(settings)
   // After echo mode was off, the echo path must be proven again.
-  const echo = settings.echoIntervalUs === undefined ? { ...before.echo, proven: false } : before.echo
+  const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
   if (hasSameParameters(before, session) && before.settings.passive === settings.passive) return adjustEcho(session)
   return chain(transmit(session, random), adjustEcho)
@@ -191,7 +191,7 @@ function advertise(session: Session, desiredMinTxUs: number, requiredMinRxUs: nu
   if (session.desiredMinTxUs === desiredMinTxUs && session.requiredMinRxUs === requiredMinRxUs) return advertised
   return {
     ...advertised,
-    poll: session.poll === "none" ? "sent" : "again",
+    poll: session.poll === "none" ? "sent" : "repeat",
     transmitUs: Math.min(session.transmitUs, desiredMinTxUs),
     receiveUs: Math.max(session.receiveUs, requiredMinRxUs),
   }
@@ -230,8 +230,8 @@ function restartDetectionTimer(session: Session): Step {
 }
 
 function forgetRemote(session: Session): Session {
-  const { remote: _, ...alone } = session
-  return alone
+  const { remote: _, ...withoutRemote } = session
+  return withoutRemote
 }
 
 function send(session: Session, bit: "poll" | "final" | undefined): Effect {
@@ -259,7 +259,7 @@ function adjustEcho(session: Session): Step {
   if (active === session.echo.active) return [session, []]
   const next = { ...session, echo: { ...session.echo, active } }
   if (!active) return [next, [cancel("echo"), cancel("echo-detect")]]
-  return chain(sendEcho(next), (now) => [now, now.echo.proven ? watchEchoes(now) : []])
+  return chain(sendEcho(next), (now) => [now, now.echo.hasReturned ? watchEchoes(now) : []])
 }
 
 function sendEcho(session: Session): Step {
@@ -278,7 +278,7 @@ function sendEcho(session: Session): Step {
 function echoReturned(session: Session, sequence: number): Step {
   const age = (session.echo.sequence - sequence) >>> 0
   if (!session.echo.active || age >= echoWindow) return [session, []]
-  const next = { ...session, echo: { ...session.echo, proven: true } }
+  const next = { ...session, echo: { ...session.echo, hasReturned: true } }
   return [next, watchEchoes(next)]
 }
 

@@ -28,8 +28,8 @@ export interface Session {
   /** The intervals that the timers use. They lag behind during a Poll Sequence. */
   readonly transmitUs: number
   readonly receiveUs: number
-  /** `again`: the intervals changed during a Poll Sequence, so another must follow. */
-  readonly poll: "none" | "sent" | "again"
+  /** `repeat`: the intervals changed during a Poll Sequence, so another must follow. */
+  readonly poll: "none" | "sent" | "repeat"
   /** The interval that the running transmit timer was set for; 0 when none runs. */
   readonly pacedUs: number
   readonly echo: EchoState
@@ -40,7 +40,7 @@ interface EchoState {
   /** The sequence number last sent. */
   readonly sequence: number
   /** An Echo packet has returned at least once, so later losses count as a failure. */
-  readonly proven: boolean
+  readonly hasReturned: boolean
 }
 
 /** The fields of the peer's last Control packet. */

@@ -61,7 +61,7 @@ export interface AttributeCodec<T> {
   /** `reset`: the NLRI cannot be located, so the session is reset (RFC 7606 §7.11). */
   readonly malformed: "withdraw" | "discard" | "reset"
   /** Returns false for a value to treat as an unknown attribute. Absent: all values are supported. */
-  readonly knows?: (bytes: Uint8Array) => boolean
+  readonly isSupported?: (bytes: Uint8Array) => boolean
   encode(value: T, context: AttributeContext): Uint8Array
   decode(bytes: Uint8Array, context: AttributeContext): Result<T, string>
 }
@@ -134,7 +134,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     code: 14,
     flags: OPTIONAL,
     malformed: "reset",
-    knows: (bytes) => mpFamily(bytes) !== undefined || bytes.length < 3,
+    isSupported: (bytes) => mpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpReach,
     decode: (bytes) => decodeMpReach(bytes),
   },
@@ -142,7 +142,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     code: 15,
     flags: OPTIONAL,
     malformed: "reset",
-    knows: (bytes) => mpFamily(bytes) !== undefined || bytes.length < 3,
+    isSupported: (bytes) => mpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpUnreach,
     decode: (bytes) => decodeMpUnreach(bytes),
   },

@@ -24,7 +24,7 @@ export interface AttributeError {
 
 interface Decoded {
   readonly attributes: PathAttributes
-  readonly faults: readonly AttributeError[]
+  readonly errors: readonly AttributeError[]
 }
 
 interface Raw {
@@ -50,17 +50,17 @@ const onceOnly: ReadonlySet<number> = new Set([14, 15])
 export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): Result<Decoded, ProtocolError> {
   const found: Record<string, unknown> = {}
   const unknown: UnknownAttribute[] = []
-  const faults: AttributeError[] = []
+  const errors: AttributeError[] = []
   const seen = new Set<number>()
-  for (const raw of split(bytes, faults)) {
+  for (const raw of split(bytes, errors)) {
     if (seen.has(raw.code)) {
       if (onceOnly.has(raw.code)) return malformedList(`attribute ${raw.code} appears twice`)
-      faults.push({ code: raw.code, treatment: "discard", reasons: "appears more than once" })
+      errors.push({ code: raw.code, treatment: "discard", reasons: "appears more than once" })
       continue
     }
     seen.add(raw.code)
     const name = byCode.get(raw.code)
-    if (name === undefined || attributeCodecs[name].knows?.(raw.value) === false) {
+    if (name === undefined || attributeCodecs[name].isSupported?.(raw.value) === false) {
       // An unrecognized well-known attribute resets the session (RFC 4271 §6.3). RFC 7606 does not change that.
       if ((raw.flags & OPTIONAL) === 0) return unrecognized(raw)
       unknown.push({ flags: raw.flags, code: raw.code, value: raw.value.slice() })
@@ -73,34 +73,34 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
     if (value.ok && (!wrongFlags || row.malformed === "reset")) found[name] = value.value
     // Wrong flags cause treat-as-withdraw for any attribute (RFC 7606 §3 (c)).
     if (wrongFlags) {
-      faults.push({
+      errors.push({
         code: raw.code,
         treatment: "withdraw",
         reasons: `flags 0x${raw.flags.toString(16)} are invalid for this attribute`,
       })
     } else if (!value.ok && row.malformed !== "reset") {
-      faults.push({ code: raw.code, treatment: row.malformed, reasons: value.error })
+      errors.push({ code: raw.code, treatment: row.malformed, reasons: value.error })
     }
   }
   const attributes = { ...found, ...(unknown.length > 0 ? { unknown } : {}) } as PathAttributes
-  return ok({ attributes: joinAsPaths(attributes, context), faults })
+  return ok({ attributes: joinAsPaths(attributes, context), errors })
 }
 
 /** Splits the path attributes without decoding them. A length error causes treat-as-withdraw (RFC 7606 §4). */
-function* split(bytes: Uint8Array, faults: AttributeError[]): Generator<Raw> {
+function* split(bytes: Uint8Array, errors: AttributeError[]): Generator<Raw> {
   const view = viewOf(bytes)
   let at = 0
   while (at < bytes.length) {
     const flags = view.getUint8(at)
     const header = (flags & EXTENDED_LENGTH) === 0 ? 3 : 4
     if (bytes.length - at < header) {
-      faults.push({ code: 0, treatment: "withdraw", reasons: `${bytes.length - at} octets left over` })
+      errors.push({ code: 0, treatment: "withdraw", reasons: `${bytes.length - at} octets left over` })
       return
     }
     const code = view.getUint8(at + 1)
     const length = header === 3 ? view.getUint8(at + 2) : view.getUint16(at + 2)
     if (length > bytes.length - at - header) {
-      faults.push({ code, treatment: "withdraw", reasons: `length ${length} runs past the end of the attributes` })
+      errors.push({ code, treatment: "withdraw", reasons: `length ${length} runs past the end of the attributes` })
       return
     }
     const end = at + header + length
@@ -120,16 +120,16 @@ function joinAsPaths({ as4Path, ...attributes }: PathAttributes, { fourOctet }: 
   return { ...attributes, asPath: mergeAs4Path(attributes.asPath, as4Path) }
 }
 
-const malformedList = (because: string): { ok: false; error: ProtocolError } =>
-  err(protocolError(errorCode.update, updateSubcode.malformedAttributeList, because))
+const malformedList = (reason: string): { ok: false; error: ProtocolError } =>
+  err(protocolError(errorCode.update, updateSubcode.malformedAttributeList, reason))
 
 /** Builds the error for a malformed attribute that resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
-const malformed = (raw: Raw, because: string): { ok: false; error: ProtocolError } =>
+const malformed = (raw: Raw, reason: string): { ok: false; error: ProtocolError } =>
   err(
     protocolError(
       errorCode.update,
       updateSubcode.optionalAttribute,
-      `attribute ${raw.code}: ${because}`,
+      `attribute ${raw.code}: ${reason}`,
       raw.whole.slice(),
     ),
   )

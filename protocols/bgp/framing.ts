@@ -7,7 +7,7 @@ export interface Frames {
   /** The incomplete start of the next message. Pass it to the next call. */
   readonly rest: Uint8Array
   /** A header error. The rest of the stream cannot be parsed. */
-  readonly fault?: ProtocolError
+  readonly error?: ProtocolError
 }
 
 /**
@@ -19,7 +19,7 @@ export function takeFrames(rest: Uint8Array, chunk: Uint8Array): Frames {
   let at = 0
   while (bytes.length - at >= headerLength) {
     const length = checkHeader(bytes.subarray(at, at + headerLength))
-    if (!length.ok) return { messages, rest: new Uint8Array(0), fault: length.error }
+    if (!length.ok) return { messages, rest: new Uint8Array(0), error: length.error }
     if (bytes.length - at < length.value) break
     messages.push(bytes.subarray(at, at + length.value))
     at += length.value

@@ -83,7 +83,7 @@ export function acceptOpen(open: Open, ours: LocalParameters): Result<Negotiated
 }
 
 /** Returns the capabilities that both sides advertised (RFC 5492 §3). */
-function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<NegotiatedParameters, AgreedOn> {
+function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<NegotiatedParameters, NegotiatedField> {
   const theirs = familiesOf(open)
   const restart = capability(open, "graceful-restart")
   const encodings = capability(open, "extended-next-hop")?.encodings ?? []
@@ -102,7 +102,7 @@ function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<Negotia
   }
 }
 
-type AgreedOn = "families" | "extendedNextHop" | "extendedMessage" | "routeRefresh" | "gracefulRestart"
+type NegotiatedField = "families" | "extendedNextHop" | "extendedMessage" | "routeRefresh" | "gracefulRestart"
 
 function familiesOf({ capabilities }: Open): ReadonlySet<Family> {
   const named = capabilities.filter((one) => one.kind === "multiprotocol")
@@ -122,5 +122,5 @@ function wantedText({ myASN, peerASN }: LocalParameters): string {
   return String(peerASN)
 }
 
-const refused = (subcode: number, because: string, data?: Uint8Array): { ok: false; error: ProtocolError } =>
-  err(protocolError(errorCode.open, subcode, because, data))
+const refused = (subcode: number, reason: string, data?: Uint8Array): { ok: false; error: ProtocolError } =>
+  err(protocolError(errorCode.open, subcode, reason, data))

@@ -123,5 +123,5 @@ function prefixFrom(bytes: Uint8Array, at: number, length: number, family: Famil
   return { address, length, family, text: `${address}/${length}` }
 }
 
-const invalid = (because: string): { ok: false; error: ProtocolError } =>
-  err(protocolError(errorCode.update, updateSubcode.invalidNetworkField, because))
+const invalid = (reason: string): { ok: false; error: ProtocolError } =>
+  err(protocolError(errorCode.update, updateSubcode.invalidNetworkField, reason))

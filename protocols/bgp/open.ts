@@ -140,8 +140,8 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
     const value = parameters.subarray(at + header, at + header + length)
     if (value.length < length) return malformed(`optional parameter ${type} runs past the end`)
     if (type !== capabilitiesParameter) {
-      const because = `unknown optional parameter ${type}`
-      return err(protocolError(errorCode.open, openSubcode.unsupportedParameter, because))
+      const reason = `unknown optional parameter ${type}`
+      return err(protocolError(errorCode.open, openSubcode.unsupportedParameter, reason))
     }
     const problem = decodeCapabilities(value, capabilities)
     if (problem !== undefined) return malformed(problem)
@@ -151,8 +151,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
 }
 
 /** RFC 4271 §6.2: a parameter that is recognized but malformed gets subcode 0. */
-const malformed = (because: string): { ok: false; error: ProtocolError } =>
-  err(protocolError(errorCode.open, 0, because))
+const malformed = (reason: string): { ok: false; error: ProtocolError } => err(protocolError(errorCode.open, 0, reason))
 
 function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | undefined {
   let at = 0

@@ -88,7 +88,7 @@ export function importUpdate(
   policy: ImportPolicy,
   context: ImportContext,
 ): ImportResult {
-  const { attributes, faults } = update
+  const { attributes, errors } = update
   const { mpReach, mpUnreach } = attributes
   let changed = false
   let exceeded: Family | undefined
@@ -97,7 +97,7 @@ export function importUpdate(
   }
   for (const prefix of update.withdrawn) forget(prefix)
   for (const prefix of mpUnreach?.withdrawn ?? []) forget(prefix)
-  if (faults.some(({ treatment }) => treatment === "withdraw")) rib.rejected.malformed += update.withdrawn.length
+  if (errors.some(({ treatment }) => treatment === "withdraw")) rib.rejected.malformed += update.withdrawn.length
 
   const take = (prefix: Prefix, hop: Hop): void => {
     const verdict = checkRoute(prefix, hop, attributes, policy, context)

@@ -15,7 +15,7 @@ import type { SessionDownReason } from "./down-reason.ts"
  *            start                tcp-opened             open              keepalive
  *   idle ───────────► connect ───────────► open-sent ─────────► open-confirm ─────────► established
  *    ▲ ▲                │ ▲ tcp-closed          │                    │                      │
- *    │ │                ▼ │ retry-timer         │ tcp-closed         │ fault, hold-timer,   │
+ *    │ │                ▼ │ retry-timer         │ tcp-closed         │ error, hold-timer,   │
  *    │ │              active ◄──────────────────┘                    │ notification, …      │
  *    │ └── retry-timer: again                                        │                      │
  *    └───────────────────────────────────────────────────────────────┴──────────────────────┘
@@ -85,7 +85,7 @@ export type Event =
   | { readonly kind: "route-refresh"; readonly refresh: RouteRefresh }
   | { readonly kind: "notification"; readonly notification: Notification }
   /** The received bytes could not be decoded. */
-  | { readonly kind: "fault"; readonly fault: ProtocolError }
+  | { readonly kind: "protocol-error"; readonly error: ProtocolError }
 
 /** Returns the capabilities for our OPEN on this connection. */
 function offerOf({ config, known }: Session): CapabilityOffer {
@@ -108,7 +108,7 @@ export type Effect =
   | { readonly kind: "cancel-timers" }
   /** The peer has requested a route refresh for the family. */
   | { readonly kind: "refresh"; readonly family: Family }
-  | { readonly kind: "state-changed"; readonly from: State; readonly to: State; readonly why?: SessionDownReason }
+  | { readonly kind: "state-changed"; readonly from: State; readonly to: State; readonly reason?: SessionDownReason }
 
 type Step = readonly [Session, readonly Effect[]]
 /** The handler of one event in one state. `random` is uniform in 0 … 2³²−1. */
@@ -179,8 +179,8 @@ const connected = {
   // RFC 4271 §6: a NOTIFICATION is never answered.
   notification: (session, event, random) =>
     closeAndRetry(session, "idle", { kind: "notification-received", notification: event.notification }, random),
-  fault: (session, { fault }, random) =>
-    notifyAndClose(session, notification(fault.code, fault.subcode, fault.data), fault.reasons, random),
+  "protocol-error": (session, { error }, random) =>
+    notifyAndClose(session, notification(error.code, error.subcode, error.data), error.reasons, random),
   stop: (session, { notification }) => {
     if (notification === undefined) return stopWith(session, undefined, [])
     const message = needsHardReset(session, notification) ? hardReset(notification) : notification
@@ -197,7 +197,7 @@ const unconnected = {
   update: ignore,
   "route-refresh": ignore,
   notification: ignore,
-  fault: ignore,
+  "protocol-error": ignore,
   stop: (session, event) => stopWith(session, event.notification, []),
 } satisfies Partial<Table["idle"]>
 
@@ -286,8 +286,8 @@ const table: Table = {
 const stableTimer: Effect = { kind: "set-timer", timer: "stable", afterMs: stableMs }
 const sendKeepalive: Effect = { kind: "send", message: { kind: "keepalive" } }
 
-const changed = (from: Session, to: Session, why?: SessionDownReason): Effect =>
-  omitUndefined({ kind: "state-changed", from: from.state, to: to.state, why })
+const changed = (from: Session, to: Session, reason?: SessionDownReason): Effect =>
+  omitUndefined({ kind: "state-changed", from: from.state, to: to.state, reason })
 
 function connect(session: Session): Step {
   if (session.config.passive === true) return wait(session)
@@ -370,13 +370,13 @@ const needsHardReset = ({ negotiated }: Session, { code, subcode }: Notification
 
 /** Sends a NOTIFICATION and closes the connection. */
 function notifyAndClose(session: Session, message: Notification, reasons: string, random: number): Step {
-  const why: SessionDownReason = { kind: "notification-sent", notification: message, reasons }
-  const [next, effects] = closeAndRetry(session, "idle", why, random)
+  const reason: SessionDownReason = { kind: "notification-sent", notification: message, reasons }
+  const [next, effects] = closeAndRetry(session, "idle", reason, random)
   return [next, [{ kind: "send", message }, ...effects]]
 }
 
 /** Closes the connection and starts the ConnectRetryTimer (RFC 4271 §8.2.2). */
-function closeAndRetry(session: Session, state: State, why: SessionDownReason, random: number): Step {
+function closeAndRetry(session: Session, state: State, reason: SessionDownReason, random: number): Step {
   const { config, started, failures } = session
   const next: Session = { config, started, failures: failures + 1, state, known: wasKnown(session) }
   return [
@@ -385,16 +385,16 @@ function closeAndRetry(session: Session, state: State, why: SessionDownReason, r
       { kind: "close" },
       { kind: "cancel-timers" },
       { kind: "set-timer", timer: "retry", afterMs: retryMs(session, random) },
-      changed(session, next, why),
+      changed(session, next, reason),
     ],
   ]
 }
 
 function stopWith(session: Session, message: Notification | undefined, first: readonly Effect[]): Step {
   const next: Session = { config: session.config, state: "idle", started: false, failures: 0, known: wasKnown(session) }
-  const why: SessionDownReason =
+  const reason: SessionDownReason =
     message === undefined ? { kind: "restarting" } : { kind: "stopped", notification: message }
-  return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, changed(session, next, why)]]
+  return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, changed(session, next, reason)]]
 }
 
 /** Returns the reconnect delay. With MetalLB's settings, it is 0, 1, 2, 4 … 120 seconds. */

@@ -21,7 +21,7 @@ export interface Update {
 
 /** A received UPDATE. After treat-as-withdraw, its routes of all families are in `withdrawn` (RFC 7606). */
 export interface ReceivedUpdate extends Update {
-  readonly faults: readonly AttributeError[]
+  readonly errors: readonly AttributeError[]
 }
 
 /** Builds the End-of-RIB marker: an empty UPDATE for IPv4 unicast, otherwise an empty MP_UNREACH_NLRI (RFC 4724 §2). */
@@ -67,13 +67,13 @@ export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): R
   if (!decoded.ok) return decoded
   const { attributes } = decoded.value
   const update: Update = { kind: "update", withdrawn: withdrawn.value, attributes, nlri: nlri.value }
-  const faults = [...decoded.value.faults, ...missing(update, decoded.value.faults)]
-  if (faults.some(({ treatment }) => treatment === "withdraw")) {
+  const errors = [...decoded.value.errors, ...missing(update, decoded.value.errors)]
+  if (errors.some(({ treatment }) => treatment === "withdraw")) {
     const routes = routesIn(update)
     const all = [...routes.withdrawn, ...routes.announced]
-    return ok({ kind: "update", withdrawn: all, attributes: {}, nlri: [], faults })
+    return ok({ kind: "update", withdrawn: all, attributes: {}, nlri: [], errors })
   }
-  return ok({ ...update, faults })
+  return ok({ ...update, errors })
 }
 
 function splitBody(body: Uint8Array): { withdrawn: Uint8Array; attributes: Uint8Array; nlri: Uint8Array } | undefined {
@@ -91,7 +91,7 @@ function splitBody(body: Uint8Array): { withdrawn: Uint8Array; attributes: Uint8
 }
 
 /** Finds missing mandatory attributes, which cause treat-as-withdraw (RFC 7606 §3 (d)). */
-function missing({ attributes, nlri }: Update, faults: readonly AttributeError[]): AttributeError[] {
+function missing({ attributes, nlri }: Update, errors: readonly AttributeError[]): AttributeError[] {
   if (nlri.length === 0 && attributes.mpReach === undefined) return []
   const mandatory = [
     { code: 1, present: attributes.origin !== undefined },
@@ -100,6 +100,6 @@ function missing({ attributes, nlri }: Update, faults: readonly AttributeError[]
     { code: 3, present: attributes.nextHop !== undefined || nlri.length === 0 },
   ]
   return mandatory
-    .filter(({ code, present }) => !present && !faults.some((known) => known.code === code))
+    .filter(({ code, present }) => !present && !errors.some((known) => known.code === code))
     .map(({ code }) => ({ code, treatment: "withdraw", reasons: "mandatory attribute is missing" }))
 }

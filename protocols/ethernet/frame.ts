@@ -18,14 +18,14 @@ export interface Frame {
 }
 
 /** A decoding error for input that is too short. Lengths are in bytes. */
-export type Truncated = { readonly kind: "truncated"; readonly need: number; readonly got: number }
+export type Truncated = { readonly kind: "truncated"; readonly need: number; readonly actual: number }
 
 /**
  * Decodes an Ethernet II header. Never throws. VLAN tags are not parsed, because the kernel strips them on VLAN
  * interfaces.
  */
 export function decodeFrame(bytes: Uint8Array): Result<Frame, Truncated> {
-  if (bytes.length < headerLength) return err({ kind: "truncated", need: headerLength, got: bytes.length })
+  if (bytes.length < headerLength) return err({ kind: "truncated", need: headerLength, actual: bytes.length })
   return ok({
     destination: bytes.subarray(0, 6),
     source: bytes.subarray(6, 12),

@@ -208,7 +208,7 @@ function sessionLines(neighbour: Neighbour, routerAsn: number): string[] {
   const { at, unnumbered, asn, localAsn, timers, connectSeconds, password, sourceAddress, bfdProfile } = neighbour
   const { ttlSecurityHops } = neighbour
   const seconds = (ms: number): number => Math.trunc(ms / 1000)
-  const ipv6Alone = !unnumbered && familiesOf(neighbour).every((family) => family === "ipv6")
+  const isIpv6Only = !unnumbered && familiesOf(neighbour).every((family) => family === "ipv6")
   return [
     `${unnumbered ? "interface " : ""}remote-as ${asn}`,
     ...(ttlSecurityHops !== undefined
@@ -224,7 +224,7 @@ function sessionLines(neighbour: Neighbour, routerAsn: number): string[] {
     ...(sourceAddress === undefined ? [] : [`update-source ${sourceAddress}`]),
     ...(neighbour.gracefulRestart ? ["graceful-restart"] : []),
     ...(bfdProfile === undefined ? [] : ["bfd", `bfd profile ${bfdProfile}`]),
-    ...(ipv6Alone && isExternal(neighbour, routerAsn) && !neighbour.multihop ? ["disable-connected-check"] : []),
+    ...(isIpv6Only && isExternal(neighbour, routerAsn) && !neighbour.multihop ? ["disable-connected-check"] : []),
   ].map((line) => `  neighbor ${at} ${line}`)
 }
 

@@ -13,7 +13,7 @@ export type EncryptionVersion = 0 | 1
 export const encryptionOverheadBytes: number = 1 + NONCE_BYTES + TAG_BYTES
 
 export type EncryptionError =
-  | { readonly kind: "ciphertext-too-short"; readonly got: number }
+  | { readonly kind: "ciphertext-too-short"; readonly actual: number }
   | { readonly kind: "unknown-encryption-version"; readonly version: number }
   /** No key decrypts the message, or its content or label was modified. */
   | { readonly kind: "no-key-fits" }
@@ -49,10 +49,10 @@ export function decrypt(
   fits?: (key: Uint8Array) => void,
 ): Result<Uint8Array, EncryptionError> {
   const version = payload[0]
-  if (version === undefined) return err({ kind: "ciphertext-too-short", got: 0 })
+  if (version === undefined) return err({ kind: "ciphertext-too-short", actual: 0 })
   if (version > 1) return err({ kind: "unknown-encryption-version", version })
   if (payload.length < encryptedLength(0, version === 0 ? 0 : 1))
-    return err({ kind: "ciphertext-too-short", got: payload.length })
+    return err({ kind: "ciphertext-too-short", actual: payload.length })
   const nonce = payload.subarray(1, 1 + NONCE_BYTES)
   const sealed = payload.subarray(1 + NONCE_BYTES, payload.length - TAG_BYTES)
   const tag = payload.subarray(payload.length - TAG_BYTES)

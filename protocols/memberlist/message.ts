@@ -71,8 +71,8 @@ export type MessageError =
   | MsgpackError
   | { readonly kind: "empty" }
   | { readonly kind: "unexpected-type"; readonly type: number }
-  | { readonly kind: "too-many-nodes"; readonly got: number }
-  | { readonly kind: "too-long"; readonly got: number; readonly limit: number }
+  | { readonly kind: "too-many-nodes"; readonly actual: number }
+  | { readonly kind: "too-long"; readonly actual: number; readonly limit: number }
 
 type StructMessage = Exclude<PacketMessage | StreamMessage, User | PushPull>
 /** The type byte and codec of each message. */
@@ -192,7 +192,7 @@ function readPushPull(
   const reader = new MsgpackReader(bytes, progress.offset)
   const header = (progress.header ??= kept(reader, progress, pushPullHeader.read(reader)))
   if (!header) return err(reader.error ?? { kind: "empty" })
-  if (header.nodes > max.nodes) return err({ kind: "too-many-nodes", got: header.nodes })
+  if (header.nodes > max.nodes) return err({ kind: "too-many-nodes", actual: header.nodes })
   if (header.userStateLen > max.bytes) return err(tooLong(header.userStateLen, max))
   const { nodes } = progress
   while (nodes.length < header.nodes) {
@@ -210,7 +210,7 @@ function kept<T>(reader: MsgpackReader, progress: PushPullProgress, value: T): T
   return value
 }
 
-const tooLong = (got: number, { bytes }: StreamLimits): MessageError => ({ kind: "too-long", got, limit: bytes })
+const tooLong = (actual: number, { bytes }: StreamLimits): MessageError => ({ kind: "too-long", actual, limit: bytes })
 
 function whole(reader: MsgpackReader, message: StreamMessage): Result<StreamMessage, MessageError> {
   return reader.error ? err(reader.error) : ok(message)

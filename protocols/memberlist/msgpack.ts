@@ -4,7 +4,7 @@
  */
 export type MsgpackError =
   /** `need` is the minimum length of the input, in bytes. */
-  | { readonly kind: "truncated"; readonly need: number; readonly got: number }
+  | { readonly kind: "truncated"; readonly need: number; readonly actual: number }
   | { readonly kind: "wrong-type"; readonly field: string; readonly byte: number }
   | { readonly kind: "out-of-range"; readonly field: string; readonly value: number }
   | { readonly kind: "not-utf8"; readonly field: string }
@@ -40,7 +40,7 @@ export class MsgpackReader {
   #advance(count: number): number | undefined {
     if (this.error) return undefined
     const need = this.offset + count
-    if (need > this.bytes.length) return this.fail({ kind: "truncated", need, got: this.bytes.length })
+    if (need > this.bytes.length) return this.fail({ kind: "truncated", need, actual: this.bytes.length })
     const from = this.offset
     this.offset = need
     return from
@@ -49,7 +49,7 @@ export class MsgpackReader {
   /** Fails early if fewer bytes remain than values are expected. */
   #expect(values: number): void {
     const need = this.offset + values
-    if (need > this.bytes.length) this.fail({ kind: "truncated", need, got: this.bytes.length })
+    if (need > this.bytes.length) this.fail({ kind: "truncated", need, actual: this.bytes.length })
   }
 
   byte(): number {

@@ -48,7 +48,7 @@ export type PacketError =
 export interface Packet {
   readonly messages: readonly PacketMessage[]
   /** Errors of parts that could not be decoded. The other parts remain valid. */
-  readonly faults: readonly PacketError[]
+  readonly errors: readonly PacketError[]
 }
 
 /** Builds a datagram from an encoded message, with the layers that `wrapping` selects. */
@@ -81,29 +81,29 @@ export function decodePacket(bytes: Uint8Array, security: PacketSecurity): Resul
   if (!checked.ok) return checked
 
   const messages: PacketMessage[] = []
-  const faults: PacketError[] = []
+  const errors: PacketError[] = []
   let inflatable: number = limits.packetInflatedBytes
   const unwrap = (part: Uint8Array, depth: number): void => {
-    if (messages.length + faults.length >= limits.packetMessages) return
+    if (messages.length + errors.length >= limits.packetMessages) return
     if (depth > limits.packetDepth) {
-      faults.push({ kind: "nested-too-deep" })
+      errors.push({ kind: "nested-too-deep" })
     } else if (part[0] === messageType.compound) {
       const compound = decodeCompound(part)
-      if (!compound.ok) return void faults.push(compound.error)
+      if (!compound.ok) return void errors.push(compound.error)
       for (const inner of compound.value.parts) unwrap(inner, depth + 1)
-      if (compound.value.truncated > 0) faults.push({ kind: "compound-truncated", got: part.length })
+      if (compound.value.truncated > 0) errors.push({ kind: "compound-truncated", actual: part.length })
     } else if (part[0] === messageType.compress) {
       const inflated = decodeCompressed(part, inflatable)
-      if (!inflated.ok) return void faults.push(inflated.error)
+      if (!inflated.ok) return void errors.push(inflated.error)
       inflatable -= inflated.value.length
       unwrap(inflated.value, depth + 1)
     } else {
       const message = decodeMessage(part)
       if (message.ok) messages.push(message.value)
-      else faults.push(message.error)
+      else errors.push(message.error)
     }
   }
   unwrap(checked.value, 1)
-  const [error] = faults
-  return error && messages.length === 0 ? err(error) : ok({ messages, faults })
+  const [error] = errors
+  return error && messages.length === 0 ? err(error) : ok({ messages, errors })
 }

@@ -148,8 +148,8 @@ export class StreamDecoder {
     return result ?? (this.#need > this.#limits.bytes + headerBytes ? this.#tooLong(this.#need) : undefined)
   }
 
-  #tooLong(got: number): { ok: false; error: StreamDecodeError } {
-    return err({ kind: "too-long", got, limit: this.#limits.bytes })
+  #tooLong(actual: number): { ok: false; error: StreamDecodeError } {
+    return err({ kind: "too-long", actual, limit: this.#limits.bytes })
   }
 
   #decode(bytes: Uint8Array): Result<StreamMessage, StreamDecodeError> | undefined {
@@ -158,8 +158,8 @@ export class StreamDecoder {
     if (!header.ok) return header
     if (header.value === undefined) return undefined
     if (this.#direction === "request") {
-      const got = header.value > 0 ? bytes.subarray(2, header.value) : bytes.subarray(0, 0)
-      if (Buffer.compare(got, label) !== 0) return err({ kind: "wrong-label" })
+      const actual = header.value > 0 ? bytes.subarray(2, header.value) : bytes.subarray(0, 0)
+      if (Buffer.compare(actual, label) !== 0) return err({ kind: "wrong-label" })
     }
     const body = bytes.subarray(header.value)
     if (body.length === 0) return undefined

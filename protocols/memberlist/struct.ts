@@ -63,7 +63,7 @@ interface Row {
   readonly field: Field<unknown>
 }
 
-export function struct<F extends Fields>(what: string, fields: F): Struct<Body<F>> {
+export function struct<F extends Fields>(structName: string, fields: F): Struct<Body<F>> {
   const declared: Row[] = Object.entries(fields).map(([name, field]) => ({
     name,
     key: name.charAt(0).toLowerCase() + name.slice(1),
@@ -77,10 +77,10 @@ export function struct<F extends Fields>(what: string, fields: F): Struct<Body<F
     read(reader) {
       const body: Record<string, unknown> = {}
       for (const row of declared) body[row.key] = row.field.zero
-      const { keyed, count } = reader.struct(what)
+      const { keyed, count } = reader.struct(structName)
       for (let i = 0; i < count && !reader.error; i++) {
-        const row = keyed ? byName.get(reader.text(`${what} key`)) : declared[i]
-        if (row) body[row.key] = row.field.read(reader, `${what} ${row.name}`)
+        const row = keyed ? byName.get(reader.text(`${structName} key`)) : declared[i]
+        if (row) body[row.key] = row.field.read(reader, `${structName} ${row.name}`)
         else reader.skip()
       }
       return body as Body<F>

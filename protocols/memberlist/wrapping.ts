@@ -9,8 +9,8 @@ import { raw, struct, u8 } from "./struct.ts"
 export type WrappingError =
   | MsgpackError
   | LzwError
-  | { readonly kind: "compound-truncated"; readonly got: number }
-  | { readonly kind: "bad-checksum"; readonly expected: number; readonly got: number }
+  | { readonly kind: "compound-truncated"; readonly actual: number }
+  | { readonly kind: "bad-checksum"; readonly expected: number; readonly actual: number }
   | { readonly kind: "unknown-compression"; readonly algorithm: number }
   | { readonly kind: "inflates-to-nothing" }
   | { readonly kind: "bad-label-header" }
@@ -34,7 +34,8 @@ export interface Compound {
 }
 export function decodeCompound(bytes: Uint8Array): Result<Compound, WrappingError> {
   const count = bytes[1]
-  if (count === undefined || bytes.length < 2 + 2 * count) return err({ kind: "compound-truncated", got: bytes.length })
+  if (count === undefined || bytes.length < 2 + 2 * count)
+    return err({ kind: "compound-truncated", actual: bytes.length })
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const parts: Uint8Array[] = []
   let at = 2 + 2 * count
@@ -79,10 +80,10 @@ export function encodeChecked(message: Uint8Array): Uint8Array {
 /** Verifies and strips the checksum. Returns a message without one unchanged. */
 export function decodeChecked(bytes: Uint8Array): Result<Uint8Array, WrappingError> {
   if (bytes[0] !== messageType.hasCrc || bytes.length < 5) return ok(bytes)
-  const got = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
+  const actual = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
   const message = bytes.subarray(5)
   const expected = crc32(message)
-  return got === expected ? ok(message) : err({ kind: "bad-checksum", expected, got })
+  return actual === expected ? ok(message) : err({ kind: "bad-checksum", expected, actual })
 }
 
 /** Encodes the label header, which is empty for an empty label. A label has at most 255 bytes. */

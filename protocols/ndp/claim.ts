@@ -10,7 +10,7 @@ import { fixedLength, icmpv6Body, ipAt, linkLayerOption, type SolicitationError 
 export type NdpClaimError =
   | SolicitationError
   | Truncated
-  | { readonly kind: "ether-type"; readonly got: number }
+  | { readonly kind: "ether-type"; readonly actual: number }
   /** RFC 4861 §7.1.2: a multicast advertisement must not have the Solicited flag. */
   | { readonly kind: "solicited-multicast" }
 
@@ -22,14 +22,14 @@ export function decodeAdvertisementClaim(bytes: Uint8Array): Result<Claim, NdpCl
   const frame = decodeFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source, payload: packet } = frame.value
-  if (etherType !== etherTypes.ipv6) return err({ kind: "ether-type", got: etherType })
+  if (etherType !== etherTypes.ipv6) return err({ kind: "ether-type", actual: etherType })
   const body = icmpv6Body(packet)
   if (!body.ok) return body
   const message = body.value
   const [type = 0, code = 0] = message
-  if (type !== messageTypes.neighbourAdvertisement) return err({ kind: "type", got: type })
-  if (code !== 0) return err({ kind: "code", got: code })
-  if (message.length < fixedLength) return err({ kind: "truncated", need: fixedLength, got: message.length })
+  if (type !== messageTypes.neighbourAdvertisement) return err({ kind: "type", actual: type })
+  if (code !== 0) return err({ kind: "code", actual: code })
+  if (message.length < fixedLength) return err({ kind: "truncated", need: fixedLength, actual: message.length })
   const destination = packet.subarray(24, headerLengthIpv6)
   if (icmpv6Checksum(packet.subarray(8, 24), destination, message) !== 0) return err({ kind: "checksum" })
   const option = linkLayerOption(message.subarray(fixedLength), options.targetLinkLayerAddress)

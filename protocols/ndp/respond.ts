@@ -8,7 +8,7 @@ import { decodeSolicitation, type Solicitation, type SolicitationError } from ".
 /** The reasons for not replying to a Neighbor Solicitation. */
 export type NdpDrop =
   | { readonly reason: "malformed"; readonly error: SolicitationError | Truncated }
-  | { readonly reason: "ether-type"; readonly got: number }
+  | { readonly reason: "ether-type"; readonly actual: number }
   /** The source is this interface's MAC. */
   | { readonly reason: "own-frame" }
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
@@ -40,7 +40,7 @@ export function respond(request: Uint8Array, mac: Uint8Array, answers: Responder
   const frame = decodeFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
-  if (etherType !== etherTypes.ipv6) return { decision: "drop", reason: "ether-type", got: etherType }
+  if (etherType !== etherTypes.ipv6) return { decision: "drop", reason: "ether-type", actual: etherType }
   if (sameBytes(source, mac)) return { decision: "drop", reason: "own-frame" }
   if (!isGroupMac(destination) && !sameBytes(destination, mac)) {
     return { decision: "drop", reason: "ethernet-destination", destination }

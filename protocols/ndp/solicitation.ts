@@ -16,13 +16,13 @@ export interface Solicitation {
 
 export type SolicitationError =
   | Truncated
-  | { readonly kind: "ip-version"; readonly got: number }
-  | { readonly kind: "next-header"; readonly got: number }
-  | { readonly kind: "hop-limit"; readonly got: number }
-  | { readonly kind: "type"; readonly got: number }
-  | { readonly kind: "code"; readonly got: number }
+  | { readonly kind: "ip-version"; readonly actual: number }
+  | { readonly kind: "next-header"; readonly actual: number }
+  | { readonly kind: "hop-limit"; readonly actual: number }
+  | { readonly kind: "type"; readonly actual: number }
+  | { readonly kind: "code"; readonly actual: number }
   | { readonly kind: "checksum" }
-  | { readonly kind: "option-length"; readonly at: number; readonly got: number }
+  | { readonly kind: "option-length"; readonly at: number; readonly actual: number }
   | { readonly kind: "multicast-target"; readonly target: Ip }
   | { readonly kind: "multicast-source"; readonly source: Ip }
   /** IPv4-mapped addresses are invalid on the wire. */
@@ -40,9 +40,9 @@ export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, Sol
   const [source, destination] = [packet.subarray(8, 24), packet.subarray(24, 40)]
   const message = body.value
   const [type = 0, code = 0] = message
-  if (type !== messageTypes.neighbourSolicitation) return err({ kind: "type", got: type })
-  if (code !== 0) return err({ kind: "code", got: code })
-  if (message.length < fixedLength) return err({ kind: "truncated", need: fixedLength, got: message.length })
+  if (type !== messageTypes.neighbourSolicitation) return err({ kind: "type", actual: type })
+  if (code !== 0) return err({ kind: "code", actual: code })
+  if (message.length < fixedLength) return err({ kind: "truncated", need: fixedLength, actual: message.length })
   if (icmpv6Checksum(source, destination, message) !== 0) return err({ kind: "checksum" })
   const option = linkLayerOption(message.subarray(fixedLength), options.sourceLinkLayerAddress)
   if (!option.ok) return option
@@ -56,16 +56,16 @@ export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, Sol
 
 /** Returns the ICMPv6 message of an IPv6 packet. The hop limit must be 255 (RFC 4861 §7.1.1). */
 export function icmpv6Body(packet: Uint8Array): Result<Uint8Array, SolicitationError> {
-  if (packet.length < headerLengthIpv6) return err({ kind: "truncated", need: headerLengthIpv6, got: packet.length })
+  if (packet.length < headerLengthIpv6) return err({ kind: "truncated", need: headerLengthIpv6, actual: packet.length })
   const view = new DataView(packet.buffer, packet.byteOffset, packet.byteLength)
   const version = view.getUint8(0) >> 4
-  if (version !== 6) return err({ kind: "ip-version", got: version })
+  if (version !== 6) return err({ kind: "ip-version", actual: version })
   const end = headerLengthIpv6 + view.getUint16(4)
-  if (packet.length < end) return err({ kind: "truncated", need: end, got: packet.length })
+  if (packet.length < end) return err({ kind: "truncated", need: end, actual: packet.length })
   const nextHeader = view.getUint8(6)
-  if (nextHeader !== nextHeaderIcmpv6) return err({ kind: "next-header", got: nextHeader })
+  if (nextHeader !== nextHeaderIcmpv6) return err({ kind: "next-header", actual: nextHeader })
   const hopLimit = view.getUint8(7)
-  if (hopLimit !== 255) return err({ kind: "hop-limit", got: hopLimit })
+  if (hopLimit !== 255) return err({ kind: "hop-limit", actual: hopLimit })
   return ok(packet.subarray(headerLengthIpv6, end))
 }
 
@@ -78,7 +78,7 @@ export function linkLayerOption(bytes: Uint8Array, type: number): Result<Uint8Ar
   let found: Uint8Array | undefined
   for (let at = 0; at < bytes.length; ) {
     const length = (bytes[at + 1] ?? 0) * 8
-    if (length === 0 || at + length > bytes.length) return err({ kind: "option-length", at, got: length })
+    if (length === 0 || at + length > bytes.length) return err({ kind: "option-length", at, actual: length })
     if (bytes[at] === type && length === 8) found ??= bytes.subarray(at + 2, at + 8)
     at += length
   }

@@ -15,17 +15,23 @@ export type ProbeResponse =
       readonly mac: Uint8Array
     }
   /** An ICMP error reports that the packet was not delivered. */
-  | { readonly kind: "undelivered"; readonly by: Ip; readonly why: string; readonly flow: Flow; readonly isUdp?: true }
+  | {
+      readonly kind: "undelivered"
+      readonly by: Ip
+      readonly reason: string
+      readonly flow: Flow
+      readonly isUdp?: true
+    }
 
 export type ProbeResponseError =
   | Truncated
-  | { readonly kind: "ether-type"; readonly got: number }
-  | { readonly kind: "ip-version"; readonly got: number }
-  | { readonly kind: "header-length"; readonly got: number }
+  | { readonly kind: "ether-type"; readonly actual: number }
+  | { readonly kind: "ip-version"; readonly actual: number }
+  | { readonly kind: "header-length"; readonly actual: number }
   /** Only the first fragment has the ports. */
   | { readonly kind: "fragment" }
-  | { readonly kind: "protocol"; readonly got: number }
-  | { readonly kind: "icmp-type"; readonly got: number }
+  | { readonly kind: "protocol"; readonly actual: number }
+  | { readonly kind: "icmp-type"; readonly actual: number }
 
 interface Packet {
   readonly source: Ip
@@ -39,15 +45,16 @@ export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, Pr
   const frame = decodeFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source: mac, payload } = frame.value
-  if (etherType !== etherTypes.ipv4 && etherType !== etherTypes.ipv6) return err({ kind: "ether-type", got: etherType })
+  if (etherType !== etherTypes.ipv4 && etherType !== etherTypes.ipv6)
+    return err({ kind: "ether-type", actual: etherType })
   const packet = decodePacket(payload)
   if (!packet.ok) return packet
   const { protocol, payload: content, source, destination } = packet.value
   if (protocol === protocolNumbers.icmp) return decodeIcmp(packet.value, reasonsIpv4)
   if (protocol === protocolNumbers.icmpv6) return decodeIcmp(packet.value, reasonsIpv6)
-  if (protocol !== protocolNumbers.tcp) return err({ kind: "protocol", got: protocol })
+  if (protocol !== protocolNumbers.tcp) return err({ kind: "protocol", actual: protocol })
   if (content.length < tcpHeaderLength) {
-    return err({ kind: "truncated", need: tcpHeaderLength, got: content.length })
+    return err({ kind: "truncated", need: tcpHeaderLength, actual: content.length })
   }
   const view = new DataView(content.buffer, content.byteOffset, content.byteLength)
   const flags = view.getUint8(13)
@@ -68,14 +75,14 @@ export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, Pr
 function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
   const version = (bytes[0] ?? 0) >> 4
   if (version === 6) {
-    if (bytes.length < 40) return err({ kind: "truncated", need: 40, got: bytes.length })
+    if (bytes.length < 40) return err({ kind: "truncated", need: 40, actual: bytes.length })
     const [source, destination] = [ipAt(bytes, 8, 16), ipAt(bytes, 24, 16)]
     return ok({ source, destination, protocol: bytes[6] ?? 0, payload: bytes.subarray(40) })
   }
-  if (version !== 4) return err({ kind: "ip-version", got: version })
-  if (bytes.length < 20) return err({ kind: "truncated", need: 20, got: bytes.length })
+  if (version !== 4) return err({ kind: "ip-version", actual: version })
+  if (bytes.length < 20) return err({ kind: "truncated", need: 20, actual: bytes.length })
   const headerLength = ((bytes[0] ?? 0) & 15) * 4
-  if (headerLength < 20 || headerLength > bytes.length) return err({ kind: "header-length", got: headerLength })
+  if (headerLength < 20 || headerLength > bytes.length) return err({ kind: "header-length", actual: headerLength })
   if ((((bytes[6] ?? 0) & 0x1f) | (bytes[7] ?? 0)) !== 0) return err({ kind: "fragment" })
   const [source, destination] = [ipAt(bytes, 12, 4), ipAt(bytes, 16, 4)]
   return ok({ source, destination, protocol: bytes[9] ?? 0, payload: bytes.subarray(headerLength) })
@@ -118,17 +125,17 @@ const reasonsIpv6: Reasons = {
 
 /** Decodes an ICMP error: an 8-byte header, then the start of the original packet (RFC 792, RFC 4443 §3). */
 function decodeIcmp({ source: by, payload }: Packet, reasons: Reasons): Result<ProbeResponse, ProbeResponseError> {
-  if (payload.length < 8) return err({ kind: "truncated", need: 8, got: payload.length })
+  if (payload.length < 8) return err({ kind: "truncated", need: 8, actual: payload.length })
   const [type = 0, code = 0] = payload
   const known = reasons[type]
-  if (known === undefined) return err({ kind: "icmp-type", got: type })
+  if (known === undefined) return err({ kind: "icmp-type", actual: type })
   const original = decodePacket(payload.subarray(8))
   if (!original.ok) return original
   const { source, destination, protocol, payload: transportHeader } = original.value
   const isUdp = protocol === protocolNumbers.udp
-  if (protocol !== protocolNumbers.tcp && !isUdp) return err({ kind: "protocol", got: protocol })
-  if (transportHeader.length < 4) return err({ kind: "truncated", need: 4, got: transportHeader.length })
+  if (protocol !== protocolNumbers.tcp && !isUdp) return err({ kind: "protocol", actual: protocol })
+  if (transportHeader.length < 4) return err({ kind: "truncated", need: 4, actual: transportHeader.length })
   const view = new DataView(transportHeader.buffer, transportHeader.byteOffset, transportHeader.byteLength)
   const flow = { source, destination, sourcePort: view.getUint16(0), destinationPort: view.getUint16(2) }
-  return ok({ kind: "undelivered", by, why: known[code] ?? known.other, flow, ...(isUdp && { isUdp }) })
+  return ok({ kind: "undelivered", by, reason: known[code] ?? known.other, flow, ...(isUdp && { isUdp }) })
 }

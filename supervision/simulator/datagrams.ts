@@ -12,7 +12,7 @@ import type {
 
 interface Socket {
   readonly host: SimulatedHost
-  readonly life: SimulatedProcess
+  readonly process: SimulatedProcess
   readonly at: DatagramBinding
   readonly on: DatagramHandlers
 }
@@ -34,11 +34,11 @@ export class SimulatedDatagrams {
         const key = `${host.name} ${at.address} ${at.port} ${at.interface ?? ""}`
         if (this.#fabric.sourceOf(host, at.address) === undefined && !isAny(at.address))
           return networkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
-        if (this.#sockets.get(key)?.life.dead === false)
+        if (this.#sockets.get(key)?.process.dead === false)
           return networkFailure("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
-        const socket: Socket = { host, life: host.life, at, on }
+        const socket: Socket = { host, process: host.process, at, on }
         this.#sockets.set(key, socket)
-        const isOpen = () => this.#sockets.get(key) === socket && !socket.life.dead
+        const isOpen = () => this.#sockets.get(key) === socket && !socket.process.dead
         const value: DatagramSocket = {
           send: (bytes, to) => {
             const source = this.#fabric.sourceOf(host, at.address, to.address)
@@ -58,34 +58,32 @@ export class SimulatedDatagrams {
   #send(from: Socket, bytes: Uint8Array, source: Endpoint, to: Endpoint): void {
     const { schedule } = this.#fabric
     const target = this.#fabric.hostOf(to.address)
-    const out = this.#card(from.host, source.address)
-    if (target === undefined || out?.up === false || this.#fabric.loses(from.host, target)) return
+    const out = this.#findNic(from.host, source.address)
+    if (target === undefined || out?.up === false || this.#fabric.shouldDrop(from.host, target)) return
     schedule.after(undefined, this.#fabric.delayMs(from.host, target), "datagram", () => {
-      const card = this.#card(target, to.address)
-      if (card?.up !== true || !this.#fabric.reaches(from.host, target, "sockets")) return
-      const socket = this.#find(target, to, card.name)
+      const nic = this.#findNic(target, to.address)
+      if (nic?.up !== true || !this.#fabric.reaches(from.host, target, "sockets")) return
+      const socket = this.#find(target, to, nic.name)
       if (socket === undefined) return
-      schedule.enter(socket.life, () => {
-        if (this.#find(target, to, card.name) !== socket) return
+      schedule.enter(socket.process, () => {
+        if (this.#find(target, to, nic.name) !== socket) return
         schedule.note(target.name, `datagram from ${from.host.name} ${bytes.length}`)
-        socket.on.datagram(bytes, source, { to: to.address, ttl: from.at.ttl, interfaceIndex: card.index })
+        socket.on.datagram(bytes, source, { to: to.address, ttl: from.at.ttl, interfaceIndex: nic.index })
       })
     })
   }
 
-  #card(host: SimulatedHost, address: string): NetworkInterface | undefined {
-    const cards = this.#segments.port(host).interfaces()
-    return cards.ok
-      ? cards.value.find(({ addresses }) => addresses.some((each) => each.address === address))
-      : undefined
+  #findNic(host: SimulatedHost, address: string): NetworkInterface | undefined {
+    const nics = this.#segments.port(host).interfaces()
+    return nics.ok ? nics.value.find(({ addresses }) => addresses.some((each) => each.address === address)) : undefined
   }
 
-  #find(host: SimulatedHost, to: Endpoint, card: string): Socket | undefined {
+  #find(host: SimulatedHost, to: Endpoint, nic: string): Socket | undefined {
     const any = to.address.includes(":") ? "::" : "0.0.0.0"
     for (const address of [to.address, any]) {
-      for (const name of [card, ""]) {
+      for (const name of [nic, ""]) {
         const socket = this.#sockets.get(`${host.name} ${address} ${to.port} ${name}`)
-        if (socket?.life.dead === false) return socket
+        if (socket?.process.dead === false) return socket
       }
     }
     return undefined

@@ -69,11 +69,11 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
     environment(name, { addresses, interfaces } = {}) {
       const host = fabric.boot(name, addresses)
       segments.plug(host, interfaces ?? [{ name: "eth0", segment: "lan", addresses: host.addresses }])
-      const { life } = host
+      const { process } = host
       return {
         clock: { monotonicMs: () => schedule.nowMs, wallMs: () => startMs + Math.floor(schedule.nowMs) },
-        timers: { after: (delayMs, run) => schedule.after(life, delayMs, "timer", run) },
-        immediate: (run) => schedule.soon(life, "run", run),
+        timers: { after: (delayMs, run) => schedule.after(process, delayMs, "timer", run) },
+        immediate: (run) => schedule.defer(process, "run", run),
         random: schedule.random,
         network: { openUdp: udp.open(host), listenTcp: tcp.listen(host), connectTcp: tcp.connect(host) },
         packets: segments.port(host),
@@ -83,28 +83,28 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
     },
     network: {
       partition: (a, b, plane) => fabric.cut(a, b, plane),
-      heal: (a, b) => fabric.mend(a, b),
-      lose: (from, to, share) => fabric.lose(from, to, share),
+      heal: (a, b) => fabric.restore(a, b),
+      setLoss: (from, to, share) => fabric.setLoss(from, to, share),
       shape(conditions) {
         fabric.conditions = { ...fabric.conditions, ...conditions }
       },
       kill(name) {
         const host = fabric.named(name)
-        host.life.dead = true
+        host.process.dead = true
         host.powered = false
       },
       killProcess(name) {
-        fabric.named(name).life.dead = true
+        fabric.named(name).process.dead = true
       },
-      pause(name, what = "machine") {
+      pause(name, scope = "machine") {
         const host = fabric.named(name)
-        host.life.paused = true
-        host.kernelAwake = what === "process"
+        host.process.paused = true
+        host.kernelAwake = scope === "process"
       },
       resume(name) {
         const host = fabric.named(name)
         host.kernelAwake = true
-        schedule.resume(host.life)
+        schedule.resume(host.process)
       },
       setLink: (name, networkInterface, up) => segments.setLink(name, networkInterface, up),
     },

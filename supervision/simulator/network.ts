@@ -12,7 +12,7 @@ export interface NetworkConditions {
 export interface SimulatedHost {
   readonly name: string
   readonly addresses: readonly string[]
-  life: SimulatedProcess
+  process: SimulatedProcess
   nextPort: number
   /** False after a power loss. It stays true if only the process has died. */
   powered: boolean
@@ -31,7 +31,7 @@ export interface NetworkControl {
   heal(a?: string, b?: string): void
   shape(conditions: Partial<NetworkConditions>): void
   /** Sets additional packet loss in one direction, from 0 to 1. */
-  lose(from: string, to: string, share: number): void
+  setLoss(from: string, to: string, share: number): void
   /** Powers a host off without notifying its peers. `Simulator.environment` boots it again. */
   kill(host: string): void
   /** Kills only the process. The kernel refuses connections and still answers ARP for the host's addresses. */
@@ -40,7 +40,7 @@ export interface NetworkControl {
    * Holds back timers and packets. `machine` acts like a suspended VM. `process` acts like SIGSTOP, so the kernel still
    * accepts connections and answers ARP.
    */
-  pause(host: string, what?: "machine" | "process"): void
+  pause(host: string, scope?: "machine" | "process"): void
   resume(host: string): void
   /** Sets the carrier state of an interface. */
   setLink(host: string, networkInterface: string, up: boolean): void
@@ -64,13 +64,13 @@ export class Fabric {
   boot(name: string, addresses: readonly string[] | undefined): SimulatedHost {
     const before = this.hosts.get(name)
     if (before !== undefined) {
-      before.life.dead = true
+      before.process.dead = true
       before.powered = false
     }
     const host: SimulatedHost = {
       name,
       addresses: addresses ?? before?.addresses ?? [`10.0.0.${this.hosts.size + 1}`],
-      life: { host: name, dead: false, paused: false, held: [] },
+      process: { host: name, dead: false, paused: false, held: [] },
       nextPort: 49_152,
       powered: true,
       kernelAwake: true,
@@ -106,7 +106,7 @@ export class Fabric {
     for (const each of planes) if (plane === undefined || plane === each) this.#cuts[each].add(pair(a, b ?? "*"))
   }
 
-  mend(a: string | undefined, b: string | undefined): void {
+  restore(a: string | undefined, b: string | undefined): void {
     for (const cuts of planes.map((plane) => this.#cuts[plane])) {
       if (a === undefined) cuts.clear()
       else if (b !== undefined) cuts.delete(pair(a, b))
@@ -114,7 +114,7 @@ export class Fabric {
     }
   }
 
-  lose(from: string, to: string, share: number): void {
+  setLoss(from: string, to: string, share: number): void {
     if (share > 0) this.#losses.set(`${from}>${to}`, share)
     else this.#losses.delete(`${from}>${to}`)
   }
@@ -137,7 +137,7 @@ export class Fabric {
     return a === b ? this.schedule.uniform(0, 0.05) : this.schedule.uniform(low, high)
   }
 
-  loses(a: SimulatedHost, b: SimulatedHost): boolean {
+  shouldDrop(a: SimulatedHost, b: SimulatedHost): boolean {
     if (a === b) return false
     if (this.schedule.chance(this.conditions.loss)) return true
     return this.#losses.size > 0 && this.schedule.chance(this.#losses.get(`${a.name}>${b.name}`) ?? 0)

@@ -10,7 +10,7 @@ export interface SimulatedProcess {
 }
 
 interface Task {
-  readonly life: SimulatedProcess | undefined
+  readonly process: SimulatedProcess | undefined
   readonly label: string
   readonly atMs: number
   run: (() => void) | undefined
@@ -42,16 +42,16 @@ export class SimulationScheduler {
     this.random = seeded(seed)
   }
 
-  soon(life: SimulatedProcess | undefined, label: string, run: () => void): Cancel {
-    const task: Task = { life, label, atMs: this.nowMs, run }
+  defer(process: SimulatedProcess | undefined, label: string, run: () => void): Cancel {
+    const task: Task = { process, label, atMs: this.nowMs, run }
     this.#runnable.push(task)
     return () => {
       task.run = undefined
     }
   }
 
-  after(life: SimulatedProcess | undefined, delayMs: number, label: string, run: () => void): Cancel {
-    const task: Task = { life, label, atMs: this.nowMs + Math.max(0, delayMs), run }
+  after(process: SimulatedProcess | undefined, delayMs: number, label: string, run: () => void): Cancel {
+    const task: Task = { process, label, atMs: this.nowMs + Math.max(0, delayMs), run }
     let [low, high] = [0, this.#timers.length]
     while (low < high) {
       const middle = (low + high) >>> 1
@@ -65,20 +65,20 @@ export class SimulationScheduler {
   }
 
   /** Runs the callback now, defers it if the process is paused, or drops it if the process is dead. */
-  enter(life: SimulatedProcess, run: () => void): void {
-    if (life.dead) return
-    if (life.paused) life.held.push(run)
+  enter(process: SimulatedProcess, run: () => void): void {
+    if (process.dead) return
+    if (process.paused) process.held.push(run)
     else run()
   }
 
-  resume(life: SimulatedProcess): void {
-    life.paused = false
-    for (const run of life.held.splice(0)) this.soon(life, "resumed", run)
+  resume(process: SimulatedProcess): void {
+    process.paused = false
+    for (const run of process.held.splice(0)) this.defer(process, "resumed", run)
   }
 
-  note(host: string, what: string): void {
+  note(host: string, description: string): void {
     if (this.trace.length >= traceLimit) this.trace.splice(0, traceLimit / 2)
-    this.trace.push(`${this.nowMs.toFixed(3)} ${host} ${what}`)
+    this.trace.push(`${this.nowMs.toFixed(3)} ${host} ${description}`)
   }
 
   uniform(low: number, high: number): number {
@@ -128,13 +128,13 @@ export class SimulationScheduler {
       return false
     }
     if (++this.steps > this.#maxSteps) throw new Error(`simulation: still busy after ${this.#maxSteps} steps`)
-    const { life, label } = task
-    if (life === undefined) task.run?.()
+    const { process, label } = task
+    if (process === undefined) task.run?.()
     else
-      this.enter(life, () => {
+      this.enter(process, () => {
         // The task may have been cancelled while it was deferred.
         if (task.run === undefined) return
-        this.note(life.host, label)
+        this.note(process.host, label)
         task.run()
       })
     return true

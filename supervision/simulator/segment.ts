@@ -23,8 +23,8 @@ interface Nic extends SimulatedInterface {
 }
 
 interface Socket {
-  readonly card: Nic
-  readonly life: SimulatedProcess
+  readonly nic: Nic
+  readonly process: SimulatedProcess
   readonly filter: PacketFilter["frames"]
   readonly on: PacketHandlers
   readonly groups: Set<string>
@@ -33,7 +33,7 @@ interface Socket {
 /** Simulates Ethernet segments. A frame reaches every interface that it is addressed to, except the sender. */
 export class SimulatedSegments {
   readonly #fabric: Fabric
-  readonly #cards = new Map<string, Nic[]>()
+  readonly #nics = new Map<string, Nic[]>()
   readonly #sockets = new Set<Socket>()
   readonly #watchers = new Map<string, Set<() => void>>()
   #macs = 0
@@ -44,41 +44,41 @@ export class SimulatedSegments {
 
   /** Attaches a host's interfaces. They keep their MAC addresses across reboots. */
   plug(host: SimulatedHost, interfaces: readonly SimulatedInterface[]): void {
-    const macs = new Map(this.#cards.get(host.name)?.map(({ name, mac }) => [name, mac]))
-    const cards = interfaces.map((each, at) => {
+    const macs = new Map(this.#nics.get(host.name)?.map(({ name, mac }) => [name, mac]))
+    const nics = interfaces.map((each, at) => {
       const mac = macs.get(each.parent ?? each.name) ?? this.#nextMac()
       macs.set(each.name, mac)
       const ownGroups = new Set(each.addresses.filter(isIPv6).map((address) => `3333ff${lastThreeBytes(address)}`))
       return { ...each, host, index: at + 2, mac, macText: hex(mac), ownGroups, up: true }
     })
-    this.#cards.set(host.name, cards)
+    this.#nics.set(host.name, nics)
   }
 
   setLink(host: string, name: string, up: boolean): void {
-    const card = this.#cards.get(host)?.find((each) => each.name === name)
-    if (card === undefined) throw new Error(`simulation: ${host} has no interface ${name}`)
-    card.up = up
+    const nic = this.#nics.get(host)?.find((each) => each.name === name)
+    if (nic === undefined) throw new Error(`simulation: ${host} has no interface ${name}`)
+    nic.up = up
     for (const changed of this.#watchers.get(host) ?? [])
-      this.#fabric.schedule.soon(card.host.life, "interfaces changed", changed)
+      this.#fabric.schedule.defer(nic.host.process, "interfaces changed", changed)
   }
 
   port(host: SimulatedHost): PacketPort {
-    const cards = () => this.#cards.get(host.name) ?? []
+    const nics = () => this.#nics.get(host.name) ?? []
     return {
-      interfaces: () => ({ ok: true, value: cards().map(describe) }),
+      interfaces: () => ({ ok: true, value: nics().map(describe) }),
       watchInterfaces: (changed) => ({ ok: true, value: this.#watch(host.name, changed) }),
       open: (at, on) => {
-        const card = cards().find(({ index }) => index === at.interfaceIndex)
-        if (card === undefined)
+        const nic = nics().find(({ index }) => index === at.interfaceIndex)
+        if (nic === undefined)
           return networkFailure("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
-        const socket: Socket = { card, life: host.life, filter: at.frames, on, groups: new Set() }
+        const socket: Socket = { nic, process: host.process, filter: at.frames, on, groups: new Set() }
         this.#sockets.add(socket)
         return {
           ok: true,
           value: {
             send: (frame) => {
-              if (!card.up) return networkFailure("ENETDOWN", `${card.name} is down`)
-              if (this.#sockets.has(socket)) this.#send(card, frame.slice())
+              if (!nic.up) return networkFailure("ENETDOWN", `${nic.name} is down`)
+              if (this.#sockets.has(socket)) this.#send(nic, frame.slice())
               return { ok: true, value: undefined }
             },
             joinGroup: (mac) => {
@@ -98,15 +98,15 @@ export class SimulatedSegments {
     this.#deliverToKernels(from, frame)
     const envelope = read(frame)
     for (const socket of this.#sockets) {
-      const { card, life } = socket
-      if (life.dead) this.#sockets.delete(socket)
-      if (life.dead || card === from || card.segment !== from.segment || !isFor(socket, envelope)) continue
-      if (this.#fabric.loses(from.host, card.host)) continue
-      schedule.after(undefined, this.#fabric.delayMs(from.host, card.host), "frame", () => {
-        if (!card.up || !this.#fabric.reaches(from.host, card.host, "frames")) return
-        schedule.enter(life, () => {
+      const { nic, process } = socket
+      if (process.dead) this.#sockets.delete(socket)
+      if (process.dead || nic === from || nic.segment !== from.segment || !isFor(socket, envelope)) continue
+      if (this.#fabric.shouldDrop(from.host, nic.host)) continue
+      schedule.after(undefined, this.#fabric.delayMs(from.host, nic.host), "frame", () => {
+        if (!nic.up || !this.#fabric.reaches(from.host, nic.host, "frames")) return
+        schedule.enter(process, () => {
           if (!this.#sockets.has(socket)) return
-          schedule.note(card.host.name, `frame on ${card.name} from ${from.host.name} ${frame.length}`)
+          schedule.note(nic.host.name, `frame on ${nic.name} from ${from.host.name} ${frame.length}`)
           socket.on.frame(frame.slice())
           socket.on.allRead?.()
         })
@@ -119,19 +119,19 @@ export class SimulatedSegments {
     if (arpOperation(frame) !== 1) return
     const target = frame.subarray(38, 42).join(".")
     const to = hex(frame.subarray(0, 6))
-    for (const card of this.#cardsOf(target)) {
-      if (card === from || card.segment !== from.segment) continue
-      if (to !== "ffffffffffff" && to !== hex(card.mac)) continue
-      if (this.#fabric.loses(from.host, card.host)) continue
-      this.#fabric.schedule.after(undefined, this.#fabric.delayMs(from.host, card.host), "kernel", () => {
-        const there = card.up && this.#fabric.reaches(from.host, card.host, "frames") && this.#fabric.answers(card.host)
-        if (there) this.#send(card, arpReply(frame, card.mac))
+    for (const nic of this.#listNics(target)) {
+      if (nic === from || nic.segment !== from.segment) continue
+      if (to !== "ffffffffffff" && to !== hex(nic.mac)) continue
+      if (this.#fabric.shouldDrop(from.host, nic.host)) continue
+      this.#fabric.schedule.after(undefined, this.#fabric.delayMs(from.host, nic.host), "kernel", () => {
+        const there = nic.up && this.#fabric.reaches(from.host, nic.host, "frames") && this.#fabric.answers(nic.host)
+        if (there) this.#send(nic, arpReply(frame, nic.mac))
       })
     }
   }
 
-  *#cardsOf(address: string): Iterable<Nic> {
-    for (const cards of this.#cards.values()) for (const card of cards) if (card.addresses.includes(address)) yield card
+  *#listNics(address: string): Iterable<Nic> {
+    for (const nics of this.#nics.values()) for (const nic of nics) if (nic.addresses.includes(address)) yield nic
   }
 
   #watch(host: string, changed: () => void): Cancel {
@@ -177,9 +177,9 @@ function read(frame: Uint8Array): Envelope {
 }
 
 /** Returns true if the frame passes the NIC's address filter and the socket's packet filter. */
-function isFor({ card, filter, groups }: Socket, { to, passes }: Envelope): boolean {
+function isFor({ nic, filter, groups }: Socket, { to, passes }: Envelope): boolean {
   if (passes?.[filter] !== true) return false
-  return to === "ffffffffffff" || to === card.macText || groups.has(to) || card.ownGroups.has(to)
+  return to === "ffffffffffff" || to === nic.macText || groups.has(to) || nic.ownGroups.has(to)
 }
 
 const arpOperation = (frame: Uint8Array): number | undefined =>
@@ -201,8 +201,8 @@ function lastThreeBytes(address: string): string {
   return `${groups.at(-2) ?? "0000"}${groups.at(-1) ?? "0000"}`.slice(2)
 }
 
-function describe(card: Nic): NetworkInterface {
-  const { name, index, mac, up, addresses } = card
+function describe(nic: Nic): NetworkInterface {
+  const { name, index, mac, up, addresses } = nic
   return {
     name,
     index,

@@ -8,7 +8,7 @@ const giveUpMs = 60_000
 
 interface Listener {
   readonly host: SimulatedHost
-  readonly life: SimulatedProcess
+  readonly process: SimulatedProcess
   readonly on: ListenHandlers
 }
 
@@ -28,9 +28,9 @@ export class SimulatedTcp {
       const local: Endpoint = { address: at.address, port: at.port === 0 ? host.nextPort++ : at.port }
       const key = `${host.name} ${local.address} ${local.port}`
       const before = this.#listeners.get(key)
-      if (before !== undefined && !before.life.dead)
+      if (before !== undefined && !before.process.dead)
         return Promise.resolve(networkFailure("EADDRINUSE", `TCP ${local.address} port ${local.port} is in use`))
-      const listener: Listener = { host, life: host.life, on }
+      const listener: Listener = { host, process: host.process, on }
       this.#listeners.set(key, listener)
       const close = () => {
         if (this.#listeners.get(key) === listener) this.#listeners.delete(key)
@@ -51,7 +51,7 @@ export class SimulatedTcp {
       }
       const { schedule } = this.#fabric
       const message = `no answer from ${to.address} port ${to.port} within ${to.timeoutMs} ms`
-      const forget = schedule.after(host.life, to.timeoutMs, "tcp connect timeout", () =>
+      const forget = schedule.after(host.process, to.timeoutMs, "tcp connect timeout", () =>
         side.close({ code: "ETIMEDOUT", message }),
       )
       side.opening = forget
@@ -66,24 +66,24 @@ export class SimulatedTcp {
     const target = this.#fabric.hostOf(to.address)
     const delayMs = target === undefined ? retryMs : this.#fabric.delayMs(side.host, target)
     schedule.after(undefined, delayMs, "tcp", () => {
-      if (side.closed || side.life.dead) return
+      if (side.closed || side.process.dead) return
       const answered = target !== undefined && this.#fabric.reaches(target, side.host, "sockets")
       if (!answered || !passes(this.#fabric, side.host, target))
         return void schedule.after(undefined, retryMs, "tcp", () => this.#sendSyn(side, to))
-      if (target.life.dead) return this.#accept(side, to, target)
+      if (target.process.dead) return this.#accept(side, to, target)
       // The kernel completes or refuses the handshake even while the process is paused.
-      if (target.life.paused && this.#fabric.answers(target)) {
+      if (target.process.paused && this.#fabric.answers(target)) {
         if (this.#find(to) === undefined) return this.#accept(side, to, target)
-        schedule.after(side.life, this.#fabric.delayMs(target, side.host), "tcp answer", () => side.open())
+        schedule.after(side.process, this.#fabric.delayMs(target, side.host), "tcp answer", () => side.open())
       }
-      schedule.enter(target.life, () => this.#accept(side, to, target))
+      schedule.enter(target.process, () => this.#accept(side, to, target))
     })
   }
 
   #accept(side: Side, to: Endpoint, target: SimulatedHost): void {
     const listener = this.#find(to)
     const answer = (run: () => void) =>
-      this.#fabric.schedule.after(side.life, this.#fabric.delayMs(target, side.host), "tcp answer", run)
+      this.#fabric.schedule.after(side.process, this.#fabric.delayMs(target, side.host), "tcp answer", run)
     if (side.closed) return
     if (listener === undefined) {
       const message = `${to.address} port ${to.port} refused the connection`
@@ -105,7 +105,7 @@ export class SimulatedTcp {
     const listener =
       this.#listeners.get(`${host.name} ${to.address} ${to.port}`) ??
       this.#listeners.get(`${host.name} ${any} ${to.port}`)
-    return listener?.life.dead === false ? listener : undefined
+    return listener?.process.dead === false ? listener : undefined
   }
 }
 
@@ -114,7 +114,7 @@ type Segment = { readonly kind: "data"; readonly bytes: Uint8Array } | { readonl
 /** One end of a connection. */
 class Side implements TcpConnection {
   readonly host: SimulatedHost
-  readonly life: SimulatedProcess
+  readonly process: SimulatedProcess
   readonly remote: Endpoint
   readonly local: Endpoint
   on: TcpHandlers | undefined
@@ -131,7 +131,7 @@ class Side implements TcpConnection {
   constructor(fabric: Fabric, host: SimulatedHost, local: Endpoint, remote: Endpoint) {
     this.#fabric = fabric
     this.host = host
-    this.life = host.life
+    this.process = host.process
     this.local = local
     this.remote = remote
   }
@@ -170,7 +170,7 @@ class Side implements TcpConnection {
     if (this.closed) return
     this.closed = true
     this.opening?.()
-    this.#fabric.schedule.soon(this.life, "tcp closed", () => this.on?.closed(error))
+    this.#fabric.schedule.defer(this.process, "tcp closed", () => this.on?.closed(error))
   }
 
   #push(segment: Segment): void {
@@ -187,16 +187,16 @@ class Side implements TcpConnection {
     const delayMs = this.#fabric.delayMs(this.host, peer.host) + (failingSinceMs === undefined ? 0 : retryMs)
     schedule.after(undefined, delayMs, "tcp", () => {
       this.#sending = false
-      if (this.life.dead) return
+      if (this.process.dead) return
       const target = this.#fabric.named(peer.host.name)
       if (!passes(this.#fabric, this.host, target)) {
         const sinceMs = failingSinceMs ?? schedule.nowMs
         if (schedule.nowMs - sinceMs < giveUpMs) return this.#pump(sinceMs)
         return this.close({ code: "ETIMEDOUT", message: `${this.remote.address} does not answer any more` })
       }
-      if (peer.life.dead) return this.close({ code: "ECONNRESET", message: `${this.remote.address} has restarted` })
+      if (peer.process.dead) return this.close({ code: "ECONNRESET", message: `${this.remote.address} has restarted` })
       const flight = this.#out.splice(0)
-      schedule.enter(peer.life, () => {
+      schedule.enter(peer.process, () => {
         for (const segment of flight) peer.#receive(segment)
       })
     })
@@ -232,5 +232,5 @@ class Side implements TcpConnection {
 }
 
 function passes(fabric: Fabric, from: SimulatedHost, to: SimulatedHost): boolean {
-  return fabric.reaches(from, to, "sockets") && !fabric.loses(from, to)
+  return fabric.reaches(from, to, "sockets") && !fabric.shouldDrop(from, to)
 }

@@ -4,7 +4,7 @@ import type { Endpoint, Network, UdpHandlers, UdpPort } from "../environment.ts"
 
 interface Socket {
   readonly host: SimulatedHost
-  readonly life: SimulatedProcess
+  readonly process: SimulatedProcess
   readonly on: UdpHandlers
 }
 
@@ -25,11 +25,11 @@ export class SimulatedUdp {
         return Promise.resolve(networkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`))
       const key = `${host.name} ${local.address} ${port}`
       const before = this.#sockets.get(key)
-      if (before !== undefined && !before.life.dead)
+      if (before !== undefined && !before.process.dead)
         return Promise.resolve(networkFailure("EADDRINUSE", `UDP ${local.address} port ${port} is in use`))
-      const socket: Socket = { host, life: host.life, on }
+      const socket: Socket = { host, process: host.process, on }
       this.#sockets.set(key, socket)
-      const isOpen = () => this.#sockets.get(key) === socket && !socket.life.dead
+      const isOpen = () => this.#sockets.get(key) === socket && !socket.process.dead
       const value: UdpPort = {
         local,
         send: (bytes, to) => {
@@ -47,11 +47,11 @@ export class SimulatedUdp {
   #send(from: SimulatedHost, bytes: Uint8Array, source: Endpoint, to: Endpoint): void {
     const { schedule } = this.#fabric
     const target = this.#fabric.hostOf(to.address)
-    if (target === undefined || this.#fabric.loses(from, target)) return
+    if (target === undefined || this.#fabric.shouldDrop(from, target)) return
     schedule.after(undefined, this.#fabric.delayMs(from, target), "udp", () => {
       const socket = this.#find(to)
       if (socket === undefined || !this.#fabric.reaches(from, socket.host, "sockets")) return
-      schedule.enter(socket.life, () => {
+      schedule.enter(socket.process, () => {
         if (this.#find(to) !== socket) return
         schedule.note(socket.host.name, `udp from ${from.name} ${bytes.length}`)
         socket.on.datagram(bytes, source)
@@ -65,6 +65,6 @@ export class SimulatedUdp {
     const any = to.address.includes(":") ? "::" : "0.0.0.0"
     const socket =
       this.#sockets.get(`${host.name} ${to.address} ${to.port}`) ?? this.#sockets.get(`${host.name} ${any} ${to.port}`)
-    return socket?.life.dead === false ? socket : undefined
+    return socket?.process.dead === false ? socket : undefined
   }
 }

@@ -166,8 +166,8 @@ export class MemoryClusterApi implements ClusterApi {
 
   /** By `controller`, `speaker-<node>`, or `frr-<node>`. */
   reportConfiguration(report: ConfigurationReport): void {
-    const { component, nodeName, about = component } = report
-    this.configurationReports.set(component === "speaker" ? `${about}-${nodeName}` : component, report)
+    const { component, nodeName, source = component } = report
+    this.configurationReports.set(component === "speaker" ? `${source}-${nodeName}` : component, report)
   }
 
   /** By `<kind> <node>`. */

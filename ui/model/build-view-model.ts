@@ -22,7 +22,7 @@ import { ingressAddresses } from "../../admin/connect/select-services.ts"
 export interface ViewModelOptions {
   readonly cluster: string
   /** Troupe's namespace. */
-  readonly home: string
+  readonly installNamespace: string
   readonly loadBalancerClass: string
   readonly atMs: number
   /** By kind, the error of each collection that cannot be read or may be out of date. */
@@ -39,7 +39,7 @@ export interface ViewModelOptions {
 
 /** Builds the view model from the cluster's objects. Unchanged Services and pools keep their identity between calls. */
 export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
-  const { cluster, home: installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
+  const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => textOf(kind))
   const of = (kind: string) => kinds.get(kind) ?? []
   // Services and their statuses are left out: they are many, and the configuration does not depend on them.
@@ -150,7 +150,7 @@ function nodeModels(
         name,
         addresses: internalIPs,
         speaker: stateOf(name),
-        fault: ineligibleReason && describeIneligibleReason(ineligibleReason),
+        problem: ineligibleReason && describeIneligibleReason(ineligibleReason),
         segment: segmentOf(internalIPs, subnets.get(name) ?? []),
       })
     })

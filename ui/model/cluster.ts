@@ -16,7 +16,7 @@ export interface FollowOptions {
   readonly place: ClusterSelection
   readonly scope: ServiceScope
   /** Troupe's namespace. */
-  readonly home: string
+  readonly installNamespace: string
   /** The controller's `--lb-class`. Default: read from its Pod. */
   readonly lbClass?: string
 }
@@ -38,7 +38,7 @@ export interface FollowedCluster {
 /** Watches a cluster with the user's rights, and calls `changed` after each change. */
 export function followCluster(
   cluster: Cluster,
-  { place, scope, home: installNamespace, lbClass }: FollowOptions,
+  { place, scope, installNamespace, lbClass }: FollowOptions,
   changed: () => void,
 ): FollowedCluster {
   const name = place.lab === undefined ? cluster.context || cluster.server : labTitle(place.lab)
@@ -46,7 +46,7 @@ export function followCluster(
   const title = [name, ...filters].join(" ")
   const fixed = {
     cluster: title,
-    home: installNamespace,
+    installNamespace,
     isLab: place.lab !== undefined,
     ...(filters.length > 0 && { isInScope: scopeFilter(scope) }),
   }

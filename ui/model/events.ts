@@ -9,14 +9,14 @@ const groupWithinMs = 2_000
 const maxDetails = 50
 
 /** Entry kinds by severity. All other kinds are neutral. */
-const good = new Set<SourcedEntry["what"]>([
-  "address-given",
-  "announcement-begun",
+const good = new Set<SourcedEntry["type"]>([
+  "address-assigned",
+  "announcement-started",
   "session-up",
   "path-up",
   "configuration-adopted",
 ])
-const bad = new Set<SourcedEntry["what"]>([
+const bad = new Set<SourcedEntry["type"]>([
   "address-refused",
   "conflict",
   "split-brain",
@@ -34,7 +34,7 @@ export function toEvents(entries: readonly SourcedEntry[]): readonly TimelineEve
   const open = new Map<string, Group>()
   for (const entry of entries) {
     const key = [
-      entry.what,
+      entry.type,
       "from" in entry && entry.from,
       "peer" in entry && entry.peer,
       "protocol" in entry && entry.protocol,
@@ -57,8 +57,8 @@ function toEvent(group: Group): TimelineEvent {
     // The map at this time shows the result of the whole group.
     atMs: (group.at(-1) ?? first).atMs,
     severity:
-      first.what === "taken-over" ? "warn" : good.has(first.what) ? "good" : bad.has(first.what) ? "bad" : "plain",
-    text: isSingle && first.what !== "taken-over" ? describe({ ...first, reasons: "" }) : describeGroup(group),
+      first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",
+    text: isSingle && first.type !== "taken-over" ? describe({ ...first, reasons: "" }) : describeGroup(group),
     reason: (group.every(({ reasons }) => reasons === first.reasons) && first.reasons) || undefined,
     details: isSingle ? undefined : group.slice(0, maxDetails).map(describe),
     service: isSingle && "service" in first ? first.service : undefined,
@@ -78,20 +78,20 @@ function describeGroup(group: Group): string {
   const services = keys.length === 1 ? keys.join() : plural(keys.length, "Service")
   const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
   const peer = "peer" in first ? first.peer : ""
-  const texts: Partial<Record<SourcedEntry["what"], string>> = {
+  const texts: Partial<Record<SourcedEntry["type"], string>> = {
     "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
-    "given-back": `${sources} returned ${addresses}`,
+    "handed-back": `${sources} returned ${addresses}`,
     "handed-over": `${sources} handed over ${addresses}`,
-    "announcement-begun": `${sources} began to announce ${services} by ${protocol}`,
+    "announcement-started": `${sources} began to announce ${services} by ${protocol}`,
     "announcement-ended": `${sources} stopped announcing ${services} by ${protocol}`,
-    "address-given": `${addresses} assigned to ${services}`,
+    "address-assigned": `${addresses} assigned to ${services}`,
     "address-kept": `${addresses} kept by ${services}`,
-    "address-freed": `${addresses} released by ${services}`,
+    "address-released": `${addresses} released by ${services}`,
     "session-up": `BGP session to ${peer} came up on ${sources}`,
     "session-down": `BGP session to ${peer} went down on ${sources}`,
     "routes-sent": `${sources} sent routes to ${peer}`,
     "configuration-adopted": `${sources} loaded the configuration`,
     started: `${sources} started`,
   }
-  return texts[first.what] ?? `${describe({ ...first, reasons: "" })} (and ${group.length - 1} similar)`
+  return texts[first.type] ?? `${describe({ ...first, reasons: "" })} (and ${group.length - 1} similar)`
 }

@@ -32,9 +32,9 @@ function growthOf({ text }: RangeModel, entries: readonly SourcedEntry[]): numbe
   if (!blocks.ok) return 0
   let growth = 0
   for (const entry of entries) {
-    if (entry.what !== "address-given" && entry.what !== "address-freed") continue
+    if (entry.type !== "address-assigned" && entry.type !== "address-released") continue
     for (const ip of entry.ips.flatMap((one) => parseIp(one) ?? []))
-      if (blocks.value.some((block) => prefixContains(block, ip))) growth += entry.what === "address-given" ? 1 : -1
+      if (blocks.value.some((block) => prefixContains(block, ip))) growth += entry.type === "address-assigned" ? 1 : -1
   }
   return growth
 }

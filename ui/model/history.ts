@@ -1,4 +1,4 @@
-import { isAbout } from "../../actors/history/entry.ts"
+import { mentionsAny } from "../../actors/history/entry.ts"
 import { mergeHistories, type SourcedEntry } from "../../actors/history/merge.ts"
 import { reconstructState } from "../../actors/history/historical-state.ts"
 import { toEvents } from "./events.ts"
@@ -14,7 +14,7 @@ export interface FollowedHistory {
   /** Returns the latest entries, oldest first. */
   readonly newest: (count: number) => readonly SourcedEntry[]
   /** Returns the events of an address, Service, node or router. An empty name selects all. */
-  readonly about: (name: string) => Timeline
+  readonly getTimeline: (name: string) => Timeline
   /** Returns the view model at an earlier time, in Unix milliseconds. */
   readonly model: (atMs: number, now: ViewModel) => ViewModel
   readonly sessions: () => readonly SessionHistory[]
@@ -77,7 +77,12 @@ export function followHistory(
       const after = next.get(name)
       const answer = await tryFetchHistory(
         daemon,
-        omitUndefined({ about: [], after, waitSeconds: after === undefined ? 0 : waitSeconds, signal: stopped.signal }),
+        omitUndefined({
+          subjects: [],
+          after,
+          waitSeconds: after === undefined ? 0 : waitSeconds,
+          signal: stopped.signal,
+        }),
       )
       if (stopped.signal.aborted) break
       if (typeof answer === "string") {
@@ -105,8 +110,8 @@ export function followHistory(
   void discover()
   return {
     newest: (count) => entries.slice(-count),
-    about(name) {
-      const found = name === "" ? entries : entriesAbout(name, entries)
+    getTimeline(name) {
+      const found = name === "" ? entries : findEntries(name, entries)
       const events = toEvents(found.slice(-maxGrouped))
       return {
         events: events.slice(-maxShown).toReversed(),
@@ -126,20 +131,20 @@ export function followHistory(
   }
 }
 
-function entriesAbout(name: string, entries: readonly SourcedEntry[]): readonly SourcedEntry[] {
+function findEntries(name: string, entries: readonly SourcedEntry[]): readonly SourcedEntry[] {
   const names = withAddresses(name, entries)
-  return filterByService(name, entries).filter((entry) => entry.by === name || isAbout(entry, names))
+  return filterByService(name, entries).filter((entry) => entry.by === name || mentionsAny(entry, names))
 }
 
 function sessionsIn(entries: readonly SourcedEntry[]): readonly SessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of entries) {
-    if (entry.what === "session-up" || entry.what === "session-down") {
+    if (entry.type === "session-up" || entry.type === "session-down") {
       const key = `${node} ${entry.peer}`
       const session = sessions.get(key) ?? { node, router: entry.peer, changes: [] }
-      session.changes.push({ atMs, up: entry.what === "session-up" })
+      session.changes.push({ atMs, up: entry.type === "session-up" })
       sessions.set(key, session)
-    } else if (entry.what === "started")
+    } else if (entry.type === "started")
       // A restart ended the speaker's sessions without a history entry.
       for (const session of sessions.values())
         if (session.node === node && session.changes.at(-1)?.up === true) session.changes.push({ atMs, up: false })

@@ -26,7 +26,7 @@ export function poolModels(configuration: ConfigurationFacts, services: readonly
   return names.map((name) => ({
     name,
     autoAssign: drafts.find((draft) => draft.name === name)?.autoAssign ?? true,
-    ranges: ranges.filter(({ pool }) => pool === name).map(({ seen }) => seen),
+    ranges: ranges.filter(({ pool }) => pool === name).map(({ model }) => model),
     usage: usageOf(ranges.filter(({ pool }) => pool === name)),
     notes: [...(invalid.get(name) ?? []), ...(warnings.get(name) ?? [])].map(({ text }) => text),
   }))
@@ -35,8 +35,8 @@ export function poolModels(configuration: ConfigurationFacts, services: readonly
 const usageOf = (ranges: readonly RangeUsage[]): PoolModel["usage"] =>
   [...Map.groupBy(ranges, ({ family }) => family)].map(([family, all]) => ({
     family: family === "ipv4" ? "IPv4" : "IPv6",
-    size: all.reduce((sum, { seen }) => sum + seen.size, 0),
-    assigned: all.reduce((sum, { seen }) => sum + seen.taken.length, 0),
+    size: all.reduce((sum, { model }) => sum + model.size, 0),
+    assigned: all.reduce((sum, { model }) => sum + model.taken.length, 0),
   }))
 
 interface RangeUsage {
@@ -44,7 +44,7 @@ interface RangeUsage {
   readonly first: bigint
   readonly last: bigint
   readonly family: Prefix["family"]
-  readonly seen: RangeModel & { readonly taken: { ip: string; offset: number }[] }
+  readonly model: RangeModel & { readonly taken: { ip: string; offset: number }[] }
 }
 
 function emptyUsage({ text, blocks }: PoolDraft["entries"][number], { name, avoidBuggyIPs }: PoolDraft): RangeUsage {
@@ -57,7 +57,7 @@ function emptyUsage({ text, blocks }: PoolDraft["entries"][number], { name, avoi
     first,
     last,
     family: block?.family ?? "ipv4",
-    seen: {
+    model: {
       text,
       first: block?.address ?? "",
       length: Number(last - first + 1n),
@@ -72,5 +72,5 @@ function recordAssignment(ranges: readonly RangeUsage[], ip: Ip): void {
   const number = ipToNumber(ip)
   const family = ip.includes(":") ? "ipv6" : "ipv4"
   const range = ranges.find((one) => one.family === family && one.first <= number && number <= one.last)
-  range?.seen.taken.push({ ip, offset: Number(number - range.first) })
+  range?.model.taken.push({ ip, offset: Number(number - range.first) })
 }

@@ -24,9 +24,9 @@ export class Takeovers {
 
   record(entries: readonly SourcedEntry[]): void {
     for (const entry of entries)
-      if (entry.what === "taken-over")
+      if (entry.type === "taken-over")
         this.#set(entry.ips, { node: entry.by, ...(entry.reasons && { reasons: entry.reasons }) })
-      else if ((entry.what === "given-back" || entry.what === "handed-over") && entry.to !== undefined)
+      else if ((entry.type === "handed-back" || entry.type === "handed-over") && entry.to !== undefined)
         this.#set(entry.ips, { node: entry.to })
   }
 

@@ -48,7 +48,7 @@ export interface ViewModelUpdate {
   /** Added and changed Services. */
   readonly services: readonly ServiceModel[]
   /** Keys of removed Services. */
-  readonly gone: readonly string[]
+  readonly removed: readonly string[]
 }
 
 export interface NodeModel {
@@ -57,7 +57,7 @@ export interface NodeModel {
   /** `silent`: the node does not answer any other node. `not-known`: in the past, or if Pods cannot be read. */
   readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
   /** The reason why the node may not announce. Absent if it is eligible. */
-  readonly fault?: string
+  readonly problem?: string
   /** The subnet of the node's address. Absent until its speaker reports it. */
   readonly segment?: string
 }
@@ -163,7 +163,7 @@ export interface SessionHistory {
 
 /** A fault that can be injected in a lab. */
 export interface Experiment {
-  readonly what: "speaker" | "link" | "gossip"
+  readonly target: "speaker" | "link" | "gossip"
   readonly node: string
   readonly broken: boolean
 }

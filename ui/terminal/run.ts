@@ -43,7 +43,7 @@ const maxEventAgeMs = 3_600_000
 
 /** Shows the live screen until the user quits or `stopped` aborts. */
 export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: LabExtension): Promise<void> {
-  const { troupeNamespace: home, lbClass } = options
+  const { troupeNamespace: installNamespace, lbClass } = options
   const place = await selectCluster(options)
   await withCluster(options, async (cluster) => {
     const oldestMs = Date.now() - maxEventAgeMs
@@ -84,7 +84,11 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
       }
     }
     const showMessage = (text: string) => update({ banner: [...banner, text] })
-    const followed = followCluster(cluster, omitUndefined({ place, scope: options, home, lbClass }), invalidate)
+    const followed = followCluster(
+      cluster,
+      omitUndefined({ place, scope: options, installNamespace, lbClass }),
+      invalidate,
+    )
     const refresh = setInterval(invalidate, refreshIntervalMs)
     const terminal = openTerminal({
       resized: draw,

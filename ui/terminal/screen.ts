@@ -85,8 +85,8 @@ function header(model: ViewModel | undefined, width: number): readonly string[] 
 /** Problems are wrapped, since the end of a message often names the cause. Drained and excluded nodes follow as notes. */
 function problemLines({ health, nodes }: ViewModel, state: ViewState, width: number): readonly string[] {
   const idle = Map.groupBy(
-    nodes.filter(({ fault: ineligibleReason }) => ineligibleReason !== undefined),
-    ({ fault: ineligibleReason }) => ineligibleReason,
+    nodes.filter(({ problem: ineligibleReason }) => ineligibleReason !== undefined),
+    ({ problem: ineligibleReason }) => ineligibleReason,
   )
   const notes = [...idle].map(([ineligibleReason, all]) => ({
     severity: "plain" as const,

@@ -38,7 +38,7 @@ export async function startContent(cluster: Cluster, options: ContentOptions): P
   let explain: ReturnType<typeof createExplainer> | undefined
   const followed = followCluster(
     cluster,
-    omitUndefined({ place: await selectCluster(named), scope: options, home: installNamespace, lbClass }),
+    omitUndefined({ place: await selectCluster(named), scope: options, installNamespace, lbClass }),
     () => {
       explain = undefined
       if (followed.complete()) updates.touch()
@@ -54,7 +54,7 @@ export async function startContent(cluster: Cluster, options: ContentOptions): P
   const updates = startUpdates(draw)
   return {
     model: updates.after,
-    past: past.about,
+    past: past.getTimeline,
     modelAt: (atMs) => past.model(atMs, draw()),
     sessionHistories: past.sessions,
     fullInMs: () => past.fullInMs(draw()),

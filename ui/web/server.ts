@@ -19,7 +19,7 @@ export interface DashboardContent {
   /** Probes a Service. `client` is an address whose return path is checked, or empty. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
   /** Returns the events of an address, Service, node or router. An empty name selects all. */
-  readonly past: (about: string) => Timeline
+  readonly past: (subject: string) => Timeline
   /** Returns the view model at an earlier time, in Unix milliseconds. */
   readonly modelAt: (atMs: number) => ViewModel
   /** Returns the state changes of all BGP sessions. */
@@ -110,7 +110,7 @@ async function handleApiRequest(
       case "GET /api/diagnosis":
         return json((await content.diagnosis(service, query.get("from") ?? "")) ?? null)
       case "GET /api/past":
-        return json(content.past(query.get("about") ?? ""))
+        return json(content.past(query.get("subject") ?? ""))
       case "GET /api/model-at":
         return json(content.modelAt(Number(query.get("ms"))))
       case "GET /api/sessions-past":
@@ -133,12 +133,12 @@ async function handleApiRequest(
 }
 
 function experimentIn(body: string): Experiment {
-  const { what, node, broken } = objectAt(parseJson(body))
+  const { target, node, broken } = objectAt(parseJson(body))
   if (
-    (what !== "speaker" && what !== "link" && what !== "gossip") ||
+    (target !== "speaker" && target !== "link" && target !== "gossip") ||
     typeof node !== "string" ||
     typeof broken !== "boolean"
   )
     throw new UserError("Expected a node, and one of speaker, link or gossip.")
-  return { what, node, broken }
+  return { target, node, broken }
 }

@@ -93,25 +93,25 @@ function toSnapshot({ atMs, services, ...rest }: ViewModel): Snapshot {
   return { atMs, services: new Map(services.map((one) => [one.key, one])), parts: new Map(Object.entries(rest)) }
 }
 
-type Changes = Pick<ViewModelUpdate, "model" | "services" | "gone">
+type Changes = Pick<ViewModelUpdate, "model" | "services" | "removed">
 
 const everythingIn = ({ atMs, services, parts }: Snapshot): Changes => ({
   model: { atMs, ...Object.fromEntries(parts) },
   services: [...services.values()],
-  gone: [],
+  removed: [],
 })
 
 /** Returns undefined if only the time has changed. */
 function changesSince(before: Snapshot | undefined, now: Snapshot): Changes | undefined {
   if (before === undefined) return everythingIn(now)
   const services = [...now.services.values()].filter((one) => !isSame(one, before.services.get(one.key)))
-  const gone = [...before.services.keys()].filter((key) => !now.services.has(key))
+  const removed = [...before.services.keys()].filter((key) => !now.services.has(key))
   const parts = [...now.parts].filter(([name, value]) => !isDeepStrictEqual(value, before.parts.get(name)))
-  if (services.length + gone.length + parts.length === 0) return undefined
+  if (services.length + removed.length + parts.length === 0) return undefined
   return {
     model: { atMs: now.atMs, ...Object.fromEntries(parts) },
     services,
-    gone,
+    removed,
   }
 }
 

@@ -56,5 +56,5 @@ function failed(error: NetworkError | undefined): Pick<ConnectionAttempt, "outco
   if (error === undefined) return { outcome: "accepted" }
   if (error.code === "ECONNREFUSED" || error.code === "ECONNRESET") return { outcome: "refused" }
   if (error.code === "ETIMEDOUT") return { outcome: "silent" }
-  return { outcome: "unreachable", unreachable: { by: "", why: error.message } }
+  return { outcome: "unreachable", unreachable: { by: "", reason: error.message } }
 }

@@ -18,8 +18,8 @@ interface NextHop {
 /** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
 export async function probeIngress(context: ProbeContext): Promise<ProbeResult<readonly PortObservation[]>> {
   const answerers = await probeAnswerers(context)
-  if (!("seen" in answerers)) return answerers
-  const nextHops = answerers.seen.flatMap((answer): NextHop[] => {
+  if (!("observation" in answerers)) return answerers
+  const nextHops = answerers.observation.flatMap((answer): NextHop[] => {
     const link = context.links.find(({ name }) => name === answer.interface)
     const address = parseIp(answer.address)
     if (link === undefined || address === undefined) return []
@@ -35,17 +35,17 @@ export async function probeNextHop(context: ProbeContext): Promise<ProbeResult<r
   // Other interfaces do not carry client traffic, and may rightly drop it.
   const links = sessions
     .map((session) => pathTo(session, context))
-    .flatMap((path) => ("seen" in path ? path.seen.link : []))
+    .flatMap((path) => ("observation" in path ? path.observation.link : []))
   const [path] = nextHopAddresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((peer) => links.filter((link) => ownAddress(link, peer) !== undefined).map((link) => ({ link, peer })))
   if (path === undefined)
     return probeError("not-applicable", "the node's address is not on the segment of a BGP session")
   const mac = await macOn(path, context)
-  if (!("seen" in mac)) return mac
+  if (!("observation" in mac)) return mac
   const ips = addresses.flatMap((text) => parseIp(text) ?? [])
   return probeThrough(
-    ips.map((address) => ({ address, link: path.link, mac: mac.seen })),
+    ips.map((address) => ({ address, link: path.link, mac: mac.observation })),
     context,
   )
 }
@@ -57,11 +57,11 @@ async function probeThrough(
   const probes = nextHops.map(async ({ address, link, mac }): Promise<ProbeResult<readonly PortObservation[]>> => {
     const source = sourceOn(link, familyOf(address), address)
     const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
-    if (!("seen" in probed)) return probed
-    return succeed(probed.seen.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
+    if (!("observation" in probed)) return probed
+    return succeed(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
   })
   const all = combineResults(await Promise.all(probes))
-  return "seen" in all ? succeed(all.seen.flat()) : all
+  return "observation" in all ? succeed(all.observation.flat()) : all
 }
 
 /**
@@ -71,13 +71,15 @@ async function probeThrough(
 export const probePortsWithRetry: typeof probePorts = async (link, target, context) => {
   const { source } = target
   const probed = await probePorts(link, target, context)
-  if (!("seen" in probed)) return probed
-  const isSilent = probed.seen.some(({ outcome }) => outcome === "silent")
+  if (!("observation" in probed)) return probed
+  const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || familyOf(source) !== "ipv4") return probed
   const opened = openResolver(link, "ipv4", context)
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const again = await probePorts(link, target, context)
-  if (!("seen" in again)) return again
+  if (!("observation" in again)) return again
   // Keep the results of the first round, because ICMP errors are rate-limited and may not be repeated.
-  return succeed(probed.seen.map((first, i) => (first.outcome === "silent" ? (again.seen[i] ?? first) : first)))
+  return succeed(
+    probed.observation.map((first, i) => (first.outcome === "silent" ? (again.observation[i] ?? first) : first)),
+  )
 }

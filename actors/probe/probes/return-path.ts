@@ -31,8 +31,8 @@ export async function probeReturnPath({
   if (subject.addresses.every((address) => address.includes(":")))
     return probeError("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
-  const ways = host.ways(maxRoutes)
-  if (!ways.ok) return systemError(ways.error)
+  const routes = host.listRoutes(maxRoutes)
+  if (!routes.ok) return systemError(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
   // In IPVS mode a node has the addresses of all Services.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
@@ -42,12 +42,12 @@ export async function probeReturnPath({
     const own = link.addresses.find(({ address }) => !address.includes(":"))
     if (!settings.ok || own === undefined) continue
     const accepts = (from: string) => host.accepts(from, own.address, link.index)
-    const sources = sourcesOf(ways.value, names, ownAddresses, accepts)
+    const sources = sourcesOf(routes.value, names, ownAddresses, accepts)
     arriving.push({
       interface: link.name,
       rpFilter: settings.value.rpFilter,
       sources: sources.slice(0, maxSources),
-      sourcesLeftOut: Math.max(0, sources.length - maxSources) + Number(ways.value.length >= maxRoutes),
+      sourcesLeftOut: Math.max(0, sources.length - maxSources) + Number(routes.value.length >= maxRoutes),
     })
   }
   if (arriving.length === 0) return probeError("not-applicable", "no ingress interface has an IPv4 address")
@@ -61,13 +61,13 @@ const arrivesBy = ({ canAnnounce, addresses }: ProbeLink, { sessions }: ProbeCon
   canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
 
 function sourcesOf(
-  ways: readonly HostRoute[],
+  routes: readonly HostRoute[],
   names: ReadonlyMap<number, string>,
   own: ReadonlySet<string>,
   accepts: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,
 ): readonly SourceRoute[] {
   // The kernel lists the routes of a prefix by metric, so the first one must win.
-  const known = new Map(ways.toReversed().map((way) => [way.prefix, way]))
+  const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))
   const everywhere = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), everywhere])].flatMap((text) => parsePrefix(text) ?? [])
   const sources = prefixes.flatMap((prefix): SourceRoute[] => {
@@ -75,14 +75,14 @@ function sourcesOf(
     const accepted = example === undefined ? undefined : accepts(example)
     // Skip prefixes without a valid client address.
     if (accepted?.ok !== true) return []
-    const way = known.get(prefix.text)
-    const returnInterface = way && names.get(way.interfaceIndex)
+    const route = known.get(prefix.text)
+    const returnInterface = route && names.get(route.interfaceIndex)
     return [
       omitUndefined({
         prefix: prefix.text,
         accepted: accepted.value,
         returnInterface,
-        ...(way?.gateway === undefined ? {} : { gateway: way.gateway }),
+        ...(route?.gateway === undefined ? {} : { gateway: route.gateway }),
       }),
     ]
   })

@@ -15,7 +15,7 @@ export async function probeRouters(context: ProbeContext): Promise<ProbeResult<r
   const result = combineResults(
     await Promise.all(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session))),
   )
-  return "seen" in result ? succeed(result.seen.flat()) : result
+  return "observation" in result ? succeed(result.observation.flat()) : result
 }
 
 async function probeRouter(
@@ -23,20 +23,22 @@ async function probeRouter(
   session: SessionReport,
 ): Promise<ProbeResult<readonly RouterObservation[]>> {
   const path = pathTo(session, context)
-  if (!("seen" in path)) return path
-  const found = await macOn(path.seen, context)
-  if (!("seen" in found)) return found
-  const { link, peer, gateway } = path.seen
-  const mac = found.seen
+  if (!("observation" in path)) return path
+  const found = await macOn(path.observation, context)
+  if (!("observation" in found)) return found
+  const { link, peer, gateway } = path.observation
+  const mac = found.observation
   const running = context.subject.addresses
     .flatMap((text) => parseIp(text) ?? [])
     .map(async (address): Promise<ProbeResult<readonly RouterObservation[]>> => {
       const router = gateway ?? peer
       const source = sourceOn(link, familyOf(address), router)
       const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
-      if (!("seen" in probed)) return probed
-      return succeed(probed.seen.map((attempt) => ({ ...attempt, peer: session.name, router, mac: formatMac(mac) })))
+      if (!("observation" in probed)) return probed
+      return succeed(
+        probed.observation.map((attempt) => ({ ...attempt, peer: session.name, router, mac: formatMac(mac) })),
+      )
     })
   const all = combineResults(await Promise.all(running))
-  return "seen" in all ? succeed(all.seen.flat()) : all
+  return "observation" in all ? succeed(all.observation.flat()) : all
 }

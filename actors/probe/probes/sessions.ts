@@ -33,8 +33,10 @@ async function probeSession(session: SessionReport, context: ProbeContext): Prom
   const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, lastNotification, transport } =
     session
   const path = pathTo(session, context)
-  const way: ObservedSession["path"] =
-    "seen" in path ? omitUndefined({ interface: path.seen.link.name, gateway: path.seen.gateway }) : undefined
+  const route: ObservedSession["path"] =
+    "observation" in path
+      ? omitUndefined({ interface: path.observation.link.name, gateway: path.observation.gateway })
+      : undefined
   return omitUndefined({
     peer: name,
     address,
@@ -47,39 +49,40 @@ async function probeSession(session: SessionReport, context: ProbeContext): Prom
     vrf: transport.vrf,
     lastError,
     lastNotification,
-    path: way,
+    path: route,
     ...(state === "established" ? {} : { attempts: await attempts(path, port, context) }),
   })
 }
 
 async function attempts(path: ProbeResult<RouterPath>, port: number, context: ProbeContext): Promise<SessionAttempts> {
-  const none = (why: ProbeResult<never>): SessionAttempts => ({
-    unsigned: why,
-    fromOtherAddress: why,
-    toClosedPort: why,
+  const none = (reason: ProbeResult<never>): SessionAttempts => ({
+    unsigned: reason,
+    fromOtherAddress: reason,
+    toClosedPort: reason,
   })
-  if (!("seen" in path)) return none(path)
-  const mac = await macOn(path.seen, context)
-  if (!("seen" in mac)) return none(mac)
-  const { link, peer, gateway } = path.seen
+  if (!("observation" in path)) return none(path)
+  const mac = await macOn(path.observation, context)
+  if (!("observation" in mac)) return none(mac)
+  const { link, peer, gateway } = path.observation
   const source = sourceOn(link, familyOf(peer), gateway ?? peer)
   if (source === undefined)
     return none(probeError("not-known", `${link.name} has no source address for a probe of the peer`))
   const begin = (from: AddressPair, at: number) =>
-    attempt(link, { ...from, port: at, mac: mac.seen }, context.environment)
+    attempt(link, { ...from, port: at, mac: mac.observation }, context.environment)
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     begin({ source, destination: peer }, port),
     begin({ source, destination: peer }, closedPort),
-    findAlternateSource(path.seen, { source, mac: mac.seen }, context).then(async (pair) => {
+    findAlternateSource(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
       if (pair === undefined)
         return probeError("not-applicable", "this node and the peer have no other addresses on their segment")
       const result = await begin(pair, port)
-      return "seen" in result ? succeed({ ...result.seen, from: pair.source }) : result
+      return "observation" in result ? succeed({ ...result.observation, from: pair.source }) : result
     }),
   ])
   return {
     unsigned,
-    toClosedPort: "seen" in toClosedPort ? succeed({ ...toClosedPort.seen, port: closedPort }) : toClosedPort,
+    toClosedPort:
+      "observation" in toClosedPort ? succeed({ ...toClosedPort.observation, port: closedPort }) : toClosedPort,
     fromOtherAddress,
   }
 }
@@ -93,5 +96,5 @@ async function attempt(
   if (!handshakes.ok) return systemError(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.begin(target)
   handshakes.value.close()
-  return succeed({ ...rest, outcome: outcome === "came-back" ? "silent" : outcome })
+  return succeed({ ...rest, outcome: outcome === "looped-back" ? "silent" : outcome })
 }

@@ -13,10 +13,10 @@ export function explainNoBgp(
   input: DiagnosisInput,
   verdicts: readonly ServiceVerdict[],
 ): Omit<Finding, "effect"> | undefined {
-  const { home, pool, announced } = input
+  const { installNamespace, pool, announced } = input
   const reasons = verdicts.flatMap(bgpReasonsOf)
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
-  const edit = `kubectl -n ${home} edit bgpadvertisement ${advertisements[0] ?? ""}`
+  const edit = `kubectl -n ${installNamespace} edit bgpadvertisement ${advertisements[0] ?? ""}`
   const find = (...rules: readonly BgpReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
   const describe = (reason: BgpReason) => describeBgpReason(reason)
   if (find("advertised") !== undefined) return { ...noPeer(input), measured: "no node has a BGP peer for the route" }
@@ -31,8 +31,8 @@ export function explainNoBgp(
   const ineligible = new Map(
     [...announced.verdicts].flatMap(([node, verdict]) =>
       bgpReasonsOf(verdict).flatMap((reason): [string, ExclusionReason][] =>
-        reason.rule === "node-fault"
-          ? [[node, reason.fault]]
+        reason.rule === "node-ineligible"
+          ? [[node, reason.reason]]
           : reason.rule === "no-local-endpoints"
             ? [[node, "no-local-endpoint"]]
             : reason.rule === "no-advertisement-covers-node" && advertisements.length > 0
@@ -53,7 +53,7 @@ export function explainNoBgp(
 }
 
 function noPeer(input: DiagnosisInput): Omit<Finding, "effect" | "measured"> {
-  const { pool, peers, home } = input
+  const { pool, peers, installNamespace } = input
   const [dangling] = (pool?.bgpAdvertisements ?? []).flatMap(({ name, peers: named }) =>
     named.filter((peer) => !peers.includes(peer)).map((peer) => ({ name, peer })),
   )
@@ -61,7 +61,7 @@ function noPeer(input: DiagnosisInput): Omit<Finding, "effect" | "measured"> {
     return {
       cause: "no-bgp-peer",
       reasons: "no BGPPeer of the advertisement is active on an announcing node",
-      fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${home} edit bgppeers` }],
+      fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${installNamespace} edit bgppeers` }],
     }
   return (
     misplacedResource(input, ["BGPPeer"], dangling?.peer) ?? {
@@ -70,7 +70,9 @@ function noPeer(input: DiagnosisInput): Omit<Finding, "effect" | "measured"> {
         dangling === undefined
           ? "there is no BGPPeer"
           : `BGPAdvertisement ${dangling.name} names the peer ${dangling.peer}, which does not exist`,
-      fix: [{ text: `Create the BGPPeer in namespace ${home}, or correct spec.peers of the BGPAdvertisement` }],
+      fix: [
+        { text: `Create the BGPPeer in namespace ${installNamespace}, or correct spec.peers of the BGPAdvertisement` },
+      ],
     }
   )
 }

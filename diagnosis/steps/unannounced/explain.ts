@@ -9,7 +9,7 @@ import { interfaceMissing, explainNoLayer2 } from "./layer2.ts"
 
 /** Explains why no node announces the Service. Of several causes, returns the one to fix first. */
 export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect"> {
-  const { announced, endpoints, home, pool, configurationErrors, silentSpeakers, service } = input
+  const { announced, endpoints, installNamespace, pool, configurationErrors, silentSpeakers, service } = input
   const verdicts = [...announced.verdicts.values()]
   if (verdicts.length === 0) {
     if (configurationErrors.length > 0) return notInForce(input)
@@ -17,8 +17,8 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
       cause: "no-speaker",
       reasons: "no speaker is ready",
       measured: "no node announces the address",
-      why: [...silentSpeakers.values()].slice(0, 5),
-      fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${home} get pods -o wide` }],
+      evidence: [...silentSpeakers.values()].slice(0, 5),
+      fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} get pods -o wide` }],
     }
   }
   const stopped = verdicts.find(({ decision }) => decision.kind === "stopped")
@@ -34,7 +34,7 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
       measured: `neither an L2Advertisement nor a BGPAdvertisement selects pool ${pool.name}`,
       fix: [
         {
-          text: `Create an L2Advertisement or a BGPAdvertisement in namespace ${home} with ipAddressPools: [${pool.name}]`,
+          text: `Create an L2Advertisement or a BGPAdvertisement in namespace ${installNamespace} with ipAddressPools: [${pool.name}]`,
         },
       ],
       ...misplacedResource(input, ["L2Advertisement", "BGPAdvertisement"]),
@@ -51,16 +51,16 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
         certainty: "probable",
         reasons: "no speaker announces it yet",
         measured: unique(verdicts.flatMap(({ reasons }) => reasons.map(describeServiceReason))).join("; "),
-        fix: [{ run: `kubectl -n ${home} get pods -o wide` }],
+        fix: [{ run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }
 }
 
-const notInForce = ({ configurationErrors, home }: DiagnosisInput): Omit<Finding, "effect"> => ({
+const notInForce = ({ configurationErrors, installNamespace }: DiagnosisInput): Omit<Finding, "effect"> => ({
   cause: "configuration-not-in-force",
   reasons: "the configuration is invalid, and the last valid one does not announce the address",
   measured: "the speakers use the last valid configuration",
-  why: configurationErrors.slice(0, 5),
-  fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${home}` }],
+  evidence: configurationErrors.slice(0, 5),
+  fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
 })
 
 function foreignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<Finding, "effect"> {
@@ -69,7 +69,7 @@ function foreignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<Fi
     cause: "address-in-no-pool",
     reasons: "the address is in no pool",
     measured: stopped.reasons.map(describeServiceReason).join("; "),
-    fix: [{ text: "Add the address to a pool", run: `kubectl -n ${input.home} edit ipaddresspools` }],
+    fix: [{ text: "Add the address to a pool", run: `kubectl -n ${input.installNamespace} edit ipaddresspools` }],
   }
 }
 

@@ -24,11 +24,11 @@ export function explainNoLayer2(
   input: DiagnosisInput,
   verdicts: readonly ServiceVerdict[],
 ): Omit<Finding, "effect"> | undefined {
-  const { home, pool } = input
+  const { installNamespace, pool } = input
   const reasons = verdicts.flatMap(layer2ReasonsOf)
   const has = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
-  const edit = `kubectl -n ${home} edit l2advertisement ${advertisements[0] ?? ""}`
+  const edit = `kubectl -n ${installNamespace} edit l2advertisement ${advertisements[0] ?? ""}`
   const describe = (reason: Layer2Reason) => describeLayer2Reason(reason)
   const shared = has("shared-ip-with-service-selector")
   if (shared !== undefined)
@@ -36,7 +36,7 @@ export function explainNoLayer2(
       cause: "shared-address-and-service-selectors",
       reasons: "it shares its address, and its L2Advertisement has serviceSelectors",
       measured: describe(shared),
-      why: [
+      evidence: [
         "One node must announce all Services that share an address. With serviceSelectors it could be several nodes.",
       ],
       fix: [
@@ -63,7 +63,7 @@ export function explainNoLayer2(
       fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
   const dropped = new Map(
-    reasons.flatMap((reason) => (reason.rule === "node-dropped" ? [[reason.node, reason.why] as const] : [])),
+    reasons.flatMap((reason) => (reason.rule === "candidate-excluded" ? [[reason.node, reason.reason] as const] : [])),
   )
   if (dropped.size > 0) return explainIneligibleNodes(input, dropped, "l2advertisements")
   const uncovered = has("no-advertisement-covers-node")

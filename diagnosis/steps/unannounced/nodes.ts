@@ -4,7 +4,7 @@ import type { Cause, Finding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { list, unique, verb } from "../../words.ts"
 
-const key = (why: ExclusionReason): string => (typeof why === "string" ? why : why.kind)
+const key = (evidence: ExclusionReason): string => (typeof evidence === "string" ? evidence : evidence.kind)
 
 type NodeCause = Extract<
   Cause,
@@ -26,7 +26,7 @@ const droppedCauses: Readonly<Record<string, NodeCause>> = {
   "drain-taint": "node-drained",
   "drain-command": "node-drained",
   leaving: "node-drained",
-  "unaware-of-drain": "node-drained",
+  "drain-unsupported": "node-drained",
   "not-in-subnet": "node-in-other-subnet",
   "subnets-unknown": "node-in-other-subnet",
   "not-a-member": "no-speaker",
@@ -43,14 +43,14 @@ export function explainIneligibleNodes(
   advertisements: "l2advertisements" | "bgpadvertisements",
 ): Omit<Finding, "effect"> {
   const dropped = relevantNodes(input, all)
-  const found = new Set([...dropped.values()].map((why) => droppedCauses[key(why)]))
+  const found = new Set([...dropped.values()].map((evidence) => droppedCauses[key(evidence)]))
   const [cause = "no-speaker"] = unique(Object.values(droppedCauses)).filter((one) => found.has(one))
-  const nodes = [...dropped].flatMap(([node, why]) => (droppedCauses[key(why)] === cause ? [node] : []))
+  const nodes = [...dropped].flatMap(([node, evidence]) => (droppedCauses[key(evidence)] === cause ? [node] : []))
   return {
     ...wordsFor(input, cause, nodes, advertisements),
     cause,
     measured: "no node is eligible to announce the address",
-    why: [...dropped].slice(0, 8).map(([node, why]) => `${node}: ${describeExclusion(why)}`),
+    evidence: [...dropped].slice(0, 8).map(([node, evidence]) => `${node}: ${describeExclusion(evidence)}`),
   }
 }
 
@@ -67,7 +67,7 @@ function relevantNodes(
 }
 
 function wordsFor(
-  { service, home }: DiagnosisInput,
+  { service, installNamespace }: DiagnosisInput,
   cause: NodeCause,
   nodes: readonly string[],
   advertisements: string,
@@ -116,19 +116,19 @@ function wordsFor(
         fix: [
           {
             text: "Use an address from the nodes' subnet, or remove the policy subnet-aware",
-            run: `kubectl -n ${home} edit l2advertisements`,
+            run: `kubectl -n ${installNamespace} edit l2advertisements`,
           },
         ],
       }
     case "advertisement-for-no-node":
       return {
         reasons: "its advertisement selects no node that has a speaker",
-        fix: [{ text: "Correct nodeSelectors", run: `kubectl -n ${home} edit ${advertisements}` }],
+        fix: [{ text: "Correct nodeSelectors", run: `kubectl -n ${installNamespace} edit ${advertisements}` }],
       }
     case "no-speaker":
       return {
         reasons: `the speaker on ${list(nodes)} is not running or not responding${service.externalTrafficPolicy === "Local" ? ", and no other eligible node has a local endpoint" : ""}`,
-        fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${home} get pods -o wide` }],
+        fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }
   }
 }

@@ -57,7 +57,7 @@ ava.after.always("the cluster is taken down", () => cluster?.stop())
 test("on a real cluster, the Pods of every node serve a Service over IPv4 and IPv6", 5, async (t) => {
   const began = performance.now()
   const log = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
-  cluster = await startCluster({ name: `test${process.pid}`, frr: true, said: log })
+  cluster = await startCluster({ name: `test${process.pid}`, frr: true, onProgress: log })
   await installTroupe(cluster, "--set", "controller.deadNodes=fence")
   log("Troupe is installed")
   await cluster.apply([application(cluster.layout.nodes.length)])

@@ -78,7 +78,7 @@ async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>):
 }
 
 test("a release with MetalLB's names, labels, selectors and definitions is installed", async (t) => {
-  cluster = await startCluster({ name: `from${process.pid}`, nodes: 2, said: (line) => t.log(line) })
+  cluster = await startCluster({ name: `from${process.pid}`, nodes: 2, onProgress: (line) => t.log(line) })
   // migrate check tells MetalLB from Troupe by the image's name.
   for (const { name } of cluster.layout.nodes)
     await cluster.inNode(name, "ctr", ["--namespace=k8s.io", "images", "tag", imageName(), metallbImage])

@@ -125,7 +125,7 @@ export function brokenServices({ nodes, client, router }: Layout): Readonly<Reco
       ],
     },
     "taken-port": {
-      cause: "port-taken",
+      cause: "port-in-use",
       line: "has no address: default/first-port already uses port TCP/80 on the shared address",
       objects: [
         pool("port", "192.0.2.133/32"),

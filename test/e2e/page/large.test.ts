@@ -67,7 +67,7 @@ test("10,000 Services on 100 nodes render within 2 s, a change within 200 ms, an
   const objects = new Map(objectSet(largeCluster(), installNamespace))
   const around = { answering: new Map(), subnets: new Map(nodes.map((name) => [name, ["10.1.0.0/24"]])) }
   const updates = startUpdates(() =>
-    buildViewModel(objects, { cluster: "large", home: installNamespace, loadBalancerClass: "", atMs: 0, ...around }),
+    buildViewModel(objects, { cluster: "large", installNamespace, loadBalancerClass: "", atMs: 0, ...around }),
   )
   updates.touch()
   const [dashboard, browser] = [await serveDashboard({ ...noContent, model: updates.after }, 0), await startBrowser()]

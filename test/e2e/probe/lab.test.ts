@@ -44,7 +44,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
       mac: macOf(leader),
     })
     const [brought] = await see(lab, requester, "default/shop", "routers")
-    t.true(brought?.outcome === "accepted" || brought?.outcome === "came-back", JSON.stringify(brought))
+    t.true(brought?.outcome === "accepted" || brought?.outcome === "looped-back", JSON.stringify(brought))
     const healthy = await see(lab, requester, "default/web", "endpoints")
     t.deepEqual(
       [healthy.endpoints.length, new Set(healthy.endpoints.map(({ outcome }) => outcome))],
@@ -65,10 +65,10 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     const [lost] = await see(lab, other, "default/web", "answerers")
     t.deepEqual([lost?.byBroadcast.replies, lost?.byUnicast], [[], { requestsSent: 1, replies: [] }])
     t.deepEqual([...macs(lost?.forNodeAddress?.replies ?? [])], [macOf(leader)])
-    const [withoutReply] = await see(lab, leader, "default/web", "requestsHeard")
+    const [withoutReply] = await see(lab, leader, "default/web", "receivedRequests")
     t.like(
       withoutReply?.probes.find(({ mac }) => mac === macOf(other)),
-      { byBroadcast: 1, toThisNodeAlone: 1, repliesSent: 2 },
+      { byBroadcast: 1, unicastToThisNode: 1, repliesSent: 2 },
     )
     await nft(lab, "switch", "delete table bridge t")
 
@@ -154,9 +154,9 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
       500,
     )
     t.like(session.attempts, {
-      unsigned: { seen: { outcome: "silent" } },
-      fromOtherAddress: { seen: { outcome: "accepted" } },
-      toClosedPort: { seen: { outcome: "refused" } },
+      unsigned: { observation: { outcome: "silent" } },
+      fromOtherAddress: { observation: { outcome: "accepted" } },
+      toClosedPort: { observation: { outcome: "refused" } },
     })
   } finally {
     await lab.stop()
@@ -180,7 +180,7 @@ async function see<Name extends ProbeName>(
 ): Promise<ProbeValues[Name]> {
   const { answers } = await requestProbe(debugSocket(lab.layout, node), service, [name])
   const result = answers[name]
-  if (result !== undefined && "seen" in result) return result.seen
+  if (result !== undefined && "observation" in result) return result.observation
   throw new Error(`${node}, ${name}: ${JSON.stringify(result)}`)
 }
 

@@ -14,7 +14,7 @@ export const established = (session: Session): Promise<void> =>
 
 export const agreed = (session: Session, so: (agreed: NegotiatedReport) => boolean): Promise<void> =>
   session.until("agreed", () => {
-    const { agreed } = session.report() ?? {}
+    const { negotiated: agreed } = session.report() ?? {}
     return agreed !== undefined && so(agreed)
   })
 

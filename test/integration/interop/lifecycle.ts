@@ -158,7 +158,7 @@ async function ownShutdownMessage(session: Session): Promise<Outcome> {
 
 /** Removing the BGPPeer withdraws the routes at once, despite graceful restart. */
 async function hardReset(session: Session, testbed: Testbed): Promise<Outcome> {
-  const { notifications } = session.report()?.agreed?.restart ?? {}
+  const { notifications } = session.report()?.negotiated?.restart ?? {}
   await testbed.once("end", async () => testbed.speakers.restart.want())
   const { stay } = prefixesOf(session.neighbour)
   await session.until("gone", () => stay.every((prefix) => session.route(prefix) === undefined), 15_000)

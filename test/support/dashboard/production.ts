@@ -123,7 +123,7 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
 export const productionModel = (objects: Iterable<JsonObject> = productionObjects()) =>
   buildViewModel(objectSet(objects, installNamespace), {
     cluster: "production",
-    home: installNamespace,
+    installNamespace,
     loadBalancerClass: "",
     atMs: Date.now(),
     answering: new Map(),
@@ -137,7 +137,7 @@ export const productionHistory: readonly SourcedEntry[] = [
       atMs: Date.now() - 500_000 + i,
       component: "speaker",
       by,
-      what: "session-down",
+      type: "session-down",
       peer: "tor-b",
       address: "192.0.2.2",
       reasons: "hold timer expired",
@@ -148,7 +148,7 @@ export const productionHistory: readonly SourcedEntry[] = [
       atMs: Date.now() - 90_000 + i,
       component: "speaker",
       by,
-      what: "taken-over",
+      type: "taken-over",
       from: deadNode,
       ips: [`192.0.2.${100 + i}`],
     }),

@@ -100,7 +100,7 @@ export async function fleet(
       }
       const received = [...missed.keys()].filter((name) => (missed.get(name) ?? 0) < missedUntilSilent)
       const silent = [...missed.keys()].filter((name) => !received.includes(name))
-      context.send(to, { kind: "monitored-nodes", heard: received, silent })
+      context.send(to, { kind: "monitored-nodes", responsive: received, silent })
       return { to, missed }
     },
   })
@@ -125,7 +125,7 @@ export async function fleet(
     const system = startSystem({ name: `${name}-${now()}`, environment, log: silentLog })
     const ring = system.spawn({ id: "gossip", actor: gossip(name), config: null })
     const wire = system.spawn({ id: "layer2", actor: layer2(name), config: null })
-    const ports = { quiet: 17_472, others: [7946, 10_250] }
+    const ports = { routine: 17_472, others: [7946, 10_250] }
     system.spawn({
       id: "watch",
       actor: nodeWatchActor,

@@ -34,7 +34,7 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
     hostname: "node-a",
     logLevel: "informational",
     debounceMs: 100,
-    ask: (query) => queryFrr(site.frrDirectory, "bgpd", query),
+    query: (query) => queryFrr(site.frrDirectory, "bgpd", query),
     log,
     time: realTime,
   })

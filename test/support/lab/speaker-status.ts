@@ -26,7 +26,7 @@ export function debugStatus(lab: Lab, node: string): Promise<ReturnType<typeof r
 function read(body: string) {
   try {
     const { gossip, liveness } = JSON.parse(body) as SpeakerStatus
-    const { probesSent = 0, probesMissed = 0 } = liveness?.wire?.counts ?? {}
+    const { probesSent = 0, probesMissed = 0 } = liveness?.report?.counts ?? {}
     return {
       speakers: typeof gossip === "string" ? 0 : gossip.speakers.length,
       liveness: liveness?.state,

@@ -121,7 +121,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         profile: "lan",
         silentUntilPeers: true,
         secretKey: options.keyOf?.(host),
-        ...(liveness ? { mark: { version: nodeMetaVersion, macs: [] } } : {}),
+        ...(liveness ? { nodeMeta: { version: nodeMetaVersion, macs: [] } } : {}),
       }),
     }
     const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2Message>
@@ -140,7 +140,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
       })
       system.send(historyRef, {
         kind: "entry",
-        entry: { atMs: environment.clock.wallMs(), what: "started", version: "1" },
+        entry: { atMs: environment.clock.wallMs(), type: "started", version: "1" },
       })
     }
     system.spawn({
@@ -151,14 +151,16 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         api,
         memberlistLabels: "component=speaker",
         witness,
-        nodeWatch: options.nodeWatch && { quiet: 17_472, others: [7946, 10_250] },
+        nodeWatch: options.nodeWatch && { routine: 17_472, others: [7946, 10_250] },
         history: files && historyRef,
         threads: {
           ...(options.gossip === false ? {} : { gossip }),
           layer2,
           bgp: { kind: "inline", actor: idle, config: undefined },
         },
-        ...(options.plainHosts?.includes(host) === true ? {} : { wire: { liveness, conflictPolicy: "defend" } }),
+        ...(options.plainHosts?.includes(host) === true
+          ? {}
+          : { livenessConfig: { liveness, conflictPolicy: "defend" } }),
       }),
     })
   }

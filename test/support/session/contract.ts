@@ -39,7 +39,7 @@ export function testBackendContract(
       t.deepEqual(speaker.reports[0]?.sessions, [])
       const session = () => speaker.session("router")
       const complete = (count: number) => () =>
-        session()?.state === "established" && session()?.prefixesSent === count && session()?.prefixesWanted === count
+        session()?.state === "established" && session()?.prefixesSent === count && session()?.prefixesDesired === count
 
       speaker.want(router(group(0, [], "192.0.2.1/32", "192.0.2.2/32"), group(0, [], "fd00::1/128")))
       await until("both; the third is of another family", complete(2))

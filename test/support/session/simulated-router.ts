@@ -87,7 +87,7 @@ class Session {
         if (message.ok) this.#receive(message.value)
         else this.#protocolErrors.push(message.error.reasons)
       }
-      if (frames.fault !== undefined) this.#protocolErrors.push(frames.fault.reasons)
+      if (frames.error !== undefined) this.#protocolErrors.push(frames.error.reasons)
     },
     closed: () => this.drop(),
   }
@@ -106,7 +106,7 @@ class Session {
       case "open":
         return this.#greet(message)
       case "update":
-        if (message.faults.length > 0) this.#protocolErrors.push(message.faults[0]?.reasons ?? "")
+        if (message.errors.length > 0) this.#protocolErrors.push(message.errors[0]?.reasons ?? "")
         for (const { text } of routesIn(message).withdrawn) {
           if (!this.routes.delete(text)) this.#protocolErrors.push(`withdrawn, but never advertised: ${text}`)
         }

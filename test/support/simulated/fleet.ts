@@ -89,7 +89,7 @@ export class Fleet {
     }
     const able = [...this.hosts].sort()
     const { orders } = distributeAddresses(
-      policy === "spread" ? addresses.map((address) => ({ ip: address, fit: able, able })) : [],
+      policy === "spread" ? addresses.map((address) => ({ ip: address, fit: able, candidates: able })) : [],
     )
     for (const address of addresses) {
       this.#requests.set(address, buildRequest(address))
@@ -201,7 +201,7 @@ export class Fleet {
       case "split":
         return this.#split(fault)
       case "bad-cable":
-        sim.network.lose(fault.from, fault.to, fault.share)
+        sim.network.setLoss(fault.from, fault.to, fault.share)
         return void this.#losses.set(`${fault.from}>${fault.to}`, fault.share)
       case "api-gone":
         api.disconnect("connect ECONNREFUSED")
@@ -252,7 +252,7 @@ export class Fleet {
         for (const plane of fault.planes) this.#groups[plane].clear()
         return this.#healSplit(fault)
       case "bad-cable":
-        sim.network.lose(fault.from, fault.to, 0)
+        sim.network.setLoss(fault.from, fault.to, 0)
         return void this.#losses.delete(`${fault.from}>${fault.to}`)
       case "api-gone":
         this.apiConnected = true

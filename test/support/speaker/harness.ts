@@ -204,7 +204,7 @@ export const sessionReport = (name: string, over: Partial<SessionReport>): Sessi
   peerASN: 64501,
   state: "active",
   sinceMs: 1_000,
-  prefixesWanted: 1,
+  prefixesDesired: 1,
   prefixesSent: 0,
   updatesSent: 0,
   messages: { sent: noMessages, received: noMessages },

@@ -11,7 +11,7 @@ export const nodeNames = (count: number): readonly string[] =>
 /** A gossip member that is a Troupe speaker. */
 export const troupeMember = (name: string, state: Member["state"] = "alive", meta: Partial<NodeMeta> = {}): Member => ({
   ...member(name, state),
-  mark: { version: nodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
+  nodeMeta: { version: nodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
 })
 
 export const fastFailover = { liveness: true, conflictPolicy: "defend" } as const

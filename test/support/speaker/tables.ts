@@ -21,7 +21,7 @@ export const fullTable = (entries: readonly Layer2Entry[], wire?: LivenessConfig
     owner: refTo("/test"),
     topic: "table",
     version: 1,
-    header: wire === undefined ? {} : { wire },
+    header: wire === undefined ? {} : { livenessConfig: wire },
     entries: new Map(entries.map(({ ip, role = "own", ...address }) => [ip as Ip, { role, ...address }])),
   },
 })
@@ -37,7 +37,7 @@ export function tablesAfter(messages: readonly Layer2Command[]) {
       .sort((a, b) => (a.ip < b.ip ? -1 : 1))
   return messages.flatMap((message) => {
     if (message.kind !== "table" || replica.apply(message.update, noResync) === undefined) return []
-    const wire = replica.header?.wire
+    const wire = replica.header?.livenessConfig
     return [
       {
         entries: withRole("own"),

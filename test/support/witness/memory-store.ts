@@ -24,24 +24,24 @@ export class MemoryWitness {
 
   store(): WitnessStore {
     return {
-      where: "memory",
+      displayUrl: "memory",
       close: () => undefined,
       exchange: async ({ node, macs, ttlMs }, requests) => {
         this.exchanges++
         if (this.mode === "refuses") throw new Error("ECONNREFUSED")
         if (this.mode === "hangs") return new Promise(() => undefined)
-        return requests.map(({ ip, what }): WitnessResponse => {
+        return requests.map(({ ip, operation }): WitnessResponse => {
           const nowMs = this.#nowMs()
           const claims = this.#claims.get(ip) ?? new Map<string, WitnessClaim>()
           this.#claims.set(ip, claims)
           for (const [name, { renewedMs }] of claims) if (renewedMs + ttlMs < nowMs) claims.delete(name)
           const others = [...claims.values()].filter((claim) => claim.node !== node)
-          if (what.kind === "release") claims.delete(node)
-          if (what.kind !== "claim") return { others }
+          if (operation.kind === "release") claims.delete(node)
+          if (operation.kind !== "claim") return { others }
           const before = claims.get(node)
           const kept = before !== undefined && nowMs - before.renewedMs <= ttlMs / 2
           const counted = this.#epochs.get(ip) ?? 0
-          const epoch = Math.max(what.epoch ?? 0, before?.epoch ?? 0) || counted + 1
+          const epoch = Math.max(operation.epoch ?? 0, before?.epoch ?? 0) || counted + 1
           this.#epochs.set(ip, Math.max(counted, epoch))
           const own = { node, macs, epoch, sinceMs: kept ? before.sinceMs : nowMs, renewedMs: nowMs }
           claims.set(node, own)

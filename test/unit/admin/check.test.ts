@@ -17,7 +17,8 @@ const named = (kind: string, name: string, more: JsonObject = {}) => ({
 const check = (objects: readonly JsonObject[], minor = 34, forbidden: readonly string[] = []) => [
   ...checkBeforeInstall({ objects, version: { major: 1, minor }, forbidden }),
 ]
-const findings = (...objects: readonly JsonObject[]) => check(objects).map(({ fate, what }) => `${fate} ${what}`)
+const findings = (...objects: readonly JsonObject[]) =>
+  check(objects).map(({ impact, subject }) => `${impact} ${subject}`)
 
 test("a compatible installation has no blocker", (t) => {
   t.deepEqual(findings(machine("n1"), machine("n2", "linux", "arm64")), [])
@@ -35,7 +36,7 @@ test("blockers are listed", (t) => {
   ])
   const old = check([], 20, ["create daemonsets"])
   t.deepEqual(
-    old.map(({ what }) => what),
+    old.map(({ subject }) => subject),
     ["Kubernetes 1.20", "your rights"],
   )
   t.regex(

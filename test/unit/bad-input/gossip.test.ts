@@ -74,7 +74,7 @@ test("two rings with different keys on one network stay separate, and count each
   await sim.runFor(120_000)
   t.deepEqual(a.states(), { a: "alive", b: "alive" })
   t.deepEqual(c.states(), { c: "alive" })
-  const errors = (await c.counters()).faults
+  const errors = (await c.counters()).errors
   t.true(
     Object.keys(errors).some((error) => error.startsWith("stream-") || error.startsWith("packet-")),
     JSON.stringify(errors),
@@ -92,7 +92,7 @@ test("a duplicate node name stays with its first holder, and both nodes report t
   t.deepEqual(b.states(), { a: "alive", b: "alive" })
   t.is(b.addressOf("a"), "10.0.0.1")
   const counted = await Promise.all(
-    [a, b, twin].map(async (node) => (await node.counters()).faults["name-conflict"] ?? 0),
+    [a, b, twin].map(async (node) => (await node.counters()).errors["name-conflict"] ?? 0),
   )
   t.true(
     counted.some((count) => count > 0),
@@ -128,7 +128,7 @@ for (const secretKey of ["one", undefined]) {
     await sim.runFor(120_000)
     t.is(a.states()["b"], "alive")
     t.is(b.states()["a"], "alive")
-    const { faults: errors } = await a.counters()
+    const { errors } = await a.counters()
     t.true(Object.values(errors).reduce((sum, count) => sum + count, 0) > 500, JSON.stringify(errors))
     t.deepEqual(crashes, [])
   })
@@ -146,7 +146,7 @@ test("a forged dead message at the highest incarnation is ignored and logged", a
   await sim.runFor(60_000)
   for (const node of nodes) {
     t.deepEqual(node.states(), { a: "alive", b: "alive" })
-    t.is((await node.counters()).faults["incarnation-too-high"], 1)
+    t.is((await node.counters()).errors["incarnation-too-high"], 1)
   }
   t.deepEqual(crashes, [])
 })

@@ -9,7 +9,7 @@ const service = (over: Partial<DrainedService> = {}): DrainedService => ({
   ips: ["192.0.2.10"],
   state: "announced",
   to: "bravo",
-  alone: false,
+  isOnlyCandidate: false,
   ...over,
 })
 const statusOf = (...services: readonly DrainedService[]): DrainStatus => ({
@@ -19,7 +19,7 @@ const statusOf = (...services: readonly DrainedService[]): DrainStatus => ({
   routes: {},
   done: false,
 })
-const { to: _, ...lonely } = service({ alone: true })
+const { to: _, ...lonely } = service({ isOnlyCandidate: true })
 
 function speaker(status: DrainStatus | undefined) {
   const drained: boolean[] = []
@@ -43,7 +43,7 @@ test("GET reads the drain status, POST drains, and DELETE undrains", async (t) =
 
 test("draining the only eligible node needs force", async (t) => {
   const { request, drained } = speaker(
-    statusOf(service(), lonely, service({ service: "a/b", protocol: "bgp", alone: true })),
+    statusOf(service(), lonely, service({ service: "a/b", protocol: "bgp", isOnlyCandidate: true })),
   )
   t.like(await request("POST"), {
     status: 409,
@@ -57,7 +57,7 @@ test("draining the only eligible node needs force", async (t) => {
 })
 
 test("a second drain needs no force", async (t) => {
-  const { request, drained } = speaker({ ...statusOf({ ...lonely, state: "nobody" }), command: true })
+  const { request, drained } = speaker({ ...statusOf({ ...lonely, state: "unannounced" }), command: true })
   t.is((await request("POST"))?.status, 200)
   t.deepEqual(drained, [true])
 })
@@ -72,13 +72,13 @@ test("the drain status has one line for each Service and protocol", (t) => {
   t.is(
     describeDrain({
       ...statusOf(
-        service({ state: "gone" }),
+        service({ state: "moved" }),
         service({ service: "default/mail", state: "handing-over" }),
-        service({ service: "default/far", protocol: "bgp", ips: ["198.51.100.1", "2001:db8::1"], state: "gone" }),
-        { ...lonely, service: "default/lone", state: "nobody" },
-        { ...lonely, service: "default/old", state: "stays" },
+        service({ service: "default/far", protocol: "bgp", ips: ["198.51.100.1", "2001:db8::1"], state: "moved" }),
+        { ...lonely, service: "default/lone", state: "unannounced" },
+        { ...lonely, service: "default/old", state: "retained" },
       ),
-      fault: "drain-command",
+      ineligibleReason: "drain-command",
       routes: { router: 1 },
     }),
     `alpha hands over: it is drained: \`troupe drain\` was run there

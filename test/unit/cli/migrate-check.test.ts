@@ -23,7 +23,7 @@ import {
 const check = (...objects: readonly JsonObject[]) => checkMigration(objects, installNamespace, "1.2.3")
 /** Returns the impact and subject of each finding other than `same`. */
 const changes = (...objects: readonly JsonObject[]) =>
-  check(...objects).findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`]))
+  check(...objects).findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`]))
 const configMap = (name: string, namespace: string, data: JsonObject): JsonObject => ({
   apiVersion: "v1",
   kind: "ConfigMap",
@@ -35,7 +35,7 @@ test("a native MetalLB from manifests has no blocker, and the next command is sh
   const found = check(...installedMetalLB())
   t.like(found, { ready: true, next: "kubectl apply -f troupe-1.2.3.yaml", installed: { version: "v0.16.1" } })
   t.deepEqual(
-    found.findings.map(({ fate, what }) => `${fate} ${what}`),
+    found.findings.map(({ impact, subject }) => `${impact} ${subject}`),
     [
       "same controller flags and variables",
       "same speaker flags and variables",
@@ -74,7 +74,7 @@ test("Helm values that Troupe's chart ignores, rejects or does not know are repo
   t.false(found.ready)
   t.is(found.next, "helm upgrade lb troupe-1.2.3.tgz -n metallb-system --reset-then-reuse-values --wait")
   t.deepEqual(
-    found.findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`])),
+    found.findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`])),
     [
       "first value speaker.image.repository",
       "ignored value frrk8s.enabled",
@@ -95,7 +95,7 @@ test("a separately installed frr-k8s stays, with its sessions", (t) => {
   const found = check(...installedMetalLB({ values, bgp: "frr-k8s" }), frrConfiguration("mine"))
   t.true(found.ready)
   t.deepEqual(
-    found.findings.filter(({ what }) => what === "BGP backend").map(({ fate }) => fate),
+    found.findings.filter(({ subject }) => subject === "BGP backend").map(({ impact }) => impact),
     ["same"],
   )
 })
@@ -139,7 +139,7 @@ test("for MetalLB rendered by Argo CD, the check warns that its manifests would 
   const found = check(...installed, frrDefinition("frrconfigurations"), frrConfiguration("mine"))
   t.regex(found.next, /^Replace MetalLB's chart with troupe-1.2.3.tgz where it is rendered/)
   t.deepEqual(
-    found.findings.flatMap(({ fate, what }) => (fate === "same" ? [] : [`${fate} ${what}`])),
+    found.findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`])),
     [
       "first definitions of frrk8s.metallb.io",
       `lost FRRConfiguration ${installNamespace}/mine`,
@@ -211,7 +211,7 @@ test("for a subchart, the check lists what a direct upgrade deletes and advises 
     }),
   )
   t.deepEqual(
-    found.findings.filter(({ fate }) => fate !== "same").map(({ fate }) => fate),
+    found.findings.filter(({ impact }) => impact !== "same").map(({ impact }) => impact),
     ["first"],
   )
   t.regex(found.findings[0]?.text ?? "", /subchart of the chart network.* and delete IPAddressPool a\./)
@@ -269,8 +269,9 @@ test("variables and Pod fields that are lost are named, without the value of a v
 test("a memory limit that is too low is reported with the required one", (t) => {
   const remedy = (memory: string) => {
     const speaker = { resources: { limits: { memory } } }
-    return check(...installedMetalLB({ speaker, values: { speaker } })).findings.find(({ fate }) => fate === "first")
-      ?.command
+    return check(...installedMetalLB({ speaker, values: { speaker } })).findings.find(
+      ({ impact }) => impact === "first",
+    )?.command
   }
   for (const memory of ["64Mi", "128M", "104857600"])
     t.is(remedy(memory), "--set speaker.resources.limits.memory=128Mi")
@@ -305,13 +306,13 @@ test("scrape annotations are compared with the new metrics endpoint", (t) => {
   const scrapeFinding = (values: JsonObject) => {
     const objects = installedMetalLB({ version: "v0.14.9", values })
     Object.assign(objectAt(objects[0], "spec", "template", "metadata"), { annotations: podAnnotations })
-    return check(...objects).findings.find(({ what }) => what === "speaker scrape annotations")
+    return check(...objects).findings.find(({ subject }) => subject === "speaker scrape annotations")
   }
   t.is(
     scrapeFinding({ prometheus: { scrapeAnnotations: true } })?.text,
     "They change from http port 7472 to https port 9120.",
   )
-  t.is(scrapeFinding({ speaker: { podAnnotations } })?.fate, "first")
+  t.is(scrapeFinding({ speaker: { podAnnotations } })?.impact, "first")
 })
 
 test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
@@ -322,7 +323,8 @@ test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
       metadata: { name: "own" },
       spec: { groups: [{ rules: [{ expr }] }] },
     }
-    return check(...installedMetalLB(), rule).findings.find(({ what }) => what.startsWith("PrometheusRule"))?.fate
+    return check(...installedMetalLB(), rule).findings.find(({ subject }) => subject.startsWith("PrometheusRule"))
+      ?.impact
   }
   t.is(findingFor("metallb_bgp_session_up == 0"), "same")
   t.is(findingFor("frrk8s_bgp_session_up == 0"), "lost")

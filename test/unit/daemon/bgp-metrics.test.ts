@@ -13,7 +13,7 @@ const session = (name: string, state: SessionReport["state"], prefixesSent: numb
   peerASN: 64501,
   state,
   sinceMs: 0,
-  prefixesWanted: 3,
+  prefixesDesired: 3,
   prefixesSent,
   updatesSent: 4,
   messages: { sent: { ...zero, opens: 1 }, received: zero },

@@ -82,7 +82,7 @@ test("a speaker waits for the gossip key, follows a new one, and rejects capture
   at.api.objects.put({ apiVersion: "v1", kind: "Secret", metadata: { name: "memberlist", namespace }, data })
   await until(() => speaker.lines().some(({ msg }) => String(msg).startsWith("gossip key rotation started")))
 
-  for (const path of ["capture?id=a&address=192.0.2.1", "probe?service=default/web&ask=interfaces"]) {
+  for (const path of ["capture?id=a&address=192.0.2.1", "probe?service=default/web&probes=interfaces"]) {
     const post = async (headers = {}) =>
       (await fetch(`http://127.0.0.1:${healthPort}/debug/${path}`, { method: "POST", headers })).status
     t.deepEqual([await post(), await post({ authorization: "Bearer of-another-user" })], [401, 403], path)

@@ -119,8 +119,8 @@ const by = (node: string, seen: Seen): Observations => ({
   service: "default/web",
   node,
   atMs: 0,
-  tookMs: 1,
-  answers: Object.fromEntries(Object.entries(seen).map(([name, one]) => [name, { seen: one }])),
+  durationMs: 1,
+  answers: Object.fromEntries(Object.entries(seen).map(([name, one]) => [name, { observation: one }])),
 })
 
 function verdictOf(objects: readonly JsonObject[], network: NetworkEvidence, client?: string) {
@@ -132,7 +132,7 @@ const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interfa
 function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
   const index = buildDiagnosisIndex({
     objects: set(...objects),
-    home: installNamespace,
+    installNamespace,
     loadBalancerClass: "",
     controller: "runs",
     statuses: [],
@@ -140,7 +140,7 @@ function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInpu
     nowMs: 1_724_000,
     ...(client !== undefined && { client: client as Ip }),
   })
-  const known = index.about("default/web")
+  const known = index.getInput("default/web")
   if (known === undefined) throw new Error("no such Service")
   return { ...known, speakers: nodes, backedPorts: known.service.ports.map((port) => ({ ...port, isIpv6: false })) }
 }
@@ -185,7 +185,7 @@ function segment(
     mac: macOf(node),
     interface: "eth0",
     byBroadcast: requests,
-    toThisNodeAlone: requests,
+    unicastToThisNode: requests,
     repliesSent: replies * 2,
     lastAgoMs: 10,
   }))
@@ -193,7 +193,7 @@ function segment(
     interfaces: changes.own ?? interfaces(),
     endpoints: pods(changes.pods ?? []),
     returnPath: changes.returnPath ?? returnPath(true),
-    requestsHeard: [{ address, requestsReceived: 9, repliesSent: 9, probes }],
+    receivedRequests: [{ address, requestsReceived: 9, repliesSent: 9, probes }],
     clients: (changes.clients ?? []).map((client, i) => ({ address, client, lastAgoMs: 12_000 * (i + 1) })),
   })
   return { kind: "probed", observations: [...others, own] }
@@ -322,7 +322,7 @@ const routed = [
 const unreachable: ConnectionAttempt = {
   outcome: "unreachable",
   afterMs: 1,
-  unreachable: { by: "192.0.2.1", why: "no route to the network" },
+  unreachable: { by: "192.0.2.1", reason: "no route to the network" },
 }
 const byRouter = (outcome: ConnectionAttempt, back = returnPath(true)): NetworkEvidence => ({
   kind: "probed",
@@ -446,7 +446,7 @@ test("healthy", (t) => {
   if (both.kind === "skipped") throw new Error("it was probed")
   const more = both.observations.map((seen) =>
     seen.node === one
-      ? { ...seen, answers: { ...seen.answers, answerers: { seen: [elsewhere, answerers(one, leader)] } } }
+      ? { ...seen, answers: { ...seen.answers, answerers: { observation: [elsewhere, answerers(one, leader)] } } }
       : seen,
   )
   t.is(verdictOf(layer2, { kind: "probed", observations: more }).state, "works")
@@ -482,9 +482,9 @@ const sessionFaults: Readonly<Record<string, readonly [Cause, "none" | "md5", Tr
 for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.entries(sessionFaults))
   test(`no BGP session: ${name}`, (t) => {
     const attempts: SessionAttempts = {
-      unsigned: { seen: unsigned },
-      fromOtherAddress: { seen: { ...other, from: "192.0.2.111" } },
-      toClosedPort: { seen: { ...closed, port: 1790 } },
+      unsigned: { observation: unsigned },
+      fromOtherAddress: { observation: { ...other, from: "192.0.2.111" } },
+      toClosedPort: { observation: { ...closed, port: 1790 } },
     }
     const session = {
       peer: "tor",
@@ -509,7 +509,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
     t.is(found.cause, cause)
     t.regex(found.steps.find(({ result }) => result === "failed")?.text ?? "", /\(lost 12m ago\)$/)
     t.true(
-      found.why.some((text) =>
+      found.evidence.some((text) =>
         text.endsWith("password for tor changed on n1 12m4s ago, and then the session was lost."),
       ),
     )
@@ -564,7 +564,9 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
   const udp = [...layer2, service("web", { ip: address, spec: { ports: [{ protocol: "UDP", port: 80 }] } })]
   const closed = verdictOf(
     udp,
-    segment({ ingress: { ...unreachable, protocol: "UDP", unreachable: { by: address, why: "the port is closed" } } }),
+    segment({
+      ingress: { ...unreachable, protocol: "UDP", unreachable: { by: address, reason: "the port is closed" } },
+    }),
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
   t.regex(quiet.line, /passed all possible checks: .* Cannot be tested from here: .*UDP port 80/)

@@ -25,7 +25,7 @@ import {
 const verdictOf = (objects: readonly JsonObject[], more: Partial<ClusterState> = {}) => {
   const index = buildDiagnosisIndex({
     objects: set(...objects),
-    home: installNamespace,
+    installNamespace,
     loadBalancerClass: "",
     controller: "runs",
     statuses: [],
@@ -33,7 +33,7 @@ const verdictOf = (objects: readonly JsonObject[], more: Partial<ClusterState> =
     nowMs: Date.parse("2026-01-01T12:00:00Z"),
     ...more,
   })
-  const known = index.about("default/web")
+  const known = index.getInput("default/web")
   if (known === undefined) throw new Error("no such Service")
   return diagnose(known)
 }
@@ -132,7 +132,7 @@ const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], st
     "has no address: the requested address is in use by default/other",
   ],
   "the port that it would share is taken": [
-    "port-taken",
+    "port-in-use",
     [
       ...healthy,
       service("other", { ip: "192.0.2.200", pool: "segment", annotations: { "metallb.io/allow-shared-ip": "k" } }),
@@ -407,7 +407,7 @@ test("healthy and unmanaged Services raise no alarm", (t) => {
 /** Diagnoses a Service that is announced now, and that n1 stopped announcing so many seconds ago. */
 function afterWithdrawals(secondsAgo: readonly number[], successor: { readonly to?: string } = {}) {
   const ended = {
-    what: "announcement-ended",
+    type: "announcement-ended",
     service: "default/web",
     ips: [],
     protocol: "layer2",

@@ -4,9 +4,9 @@ import { estimateFullInMs } from "../../../ui/model/forecast.ts"
 
 const dayMs = 86_400_000
 
-const entry = (days: number, what: "address-given" | "address-freed", ip: string): SourcedEntry => ({
+const entry = (days: number, what: "address-assigned" | "address-released", ip: string): SourcedEntry => ({
   atMs: days * dayMs,
-  what,
+  type: what,
   service: `default/of-${ip}`,
   ips: [ip],
   component: "controller",
@@ -30,11 +30,11 @@ const pool = {
 
 test("a pool that released one address and assigned three in four days is full after twenty-four", (t) => {
   const past = [
-    entry(0, "address-freed", "192.0.2.9"),
-    entry(1, "address-given", "192.0.2.2"),
-    entry(2, "address-given", "198.51.100.7"),
-    entry(3, "address-given", "192.0.2.3"),
-    entry(3, "address-given", "192.0.2.4"),
+    entry(0, "address-released", "192.0.2.9"),
+    entry(1, "address-assigned", "192.0.2.2"),
+    entry(2, "address-assigned", "198.51.100.7"),
+    entry(3, "address-assigned", "192.0.2.3"),
+    entry(3, "address-assigned", "192.0.2.4"),
   ]
   // Usage grew by two in four days, and twelve are free.
   t.is(estimateFullInMs(pool, past, 4 * dayMs), 24 * dayMs)
@@ -42,8 +42,12 @@ test("a pool that released one address and assigned three in four days is full a
 
 test("there is no forecast for a pool that does not grow or for a short history", (t) => {
   t.is(
-    estimateFullInMs(pool, [entry(0, "address-given", "192.0.2.2"), entry(1, "address-freed", "192.0.2.9")], 4 * dayMs),
+    estimateFullInMs(
+      pool,
+      [entry(0, "address-assigned", "192.0.2.2"), entry(1, "address-released", "192.0.2.9")],
+      4 * dayMs,
+    ),
     undefined,
   )
-  t.is(estimateFullInMs(pool, [entry(0, "address-given", "192.0.2.2")], dayMs / 2), undefined)
+  t.is(estimateFullInMs(pool, [entry(0, "address-assigned", "192.0.2.2")], dayMs / 2), undefined)
 })

@@ -36,7 +36,7 @@ const session = (bgpStatus: string): JsonObject => ({
   status: { node: "node-1", peerName: "router", bgpStatus },
 })
 
-const rules = { cluster: "test", home: installNamespace, loadBalancerClass: "", atMs: 0, subnets: new Map() }
+const rules = { cluster: "test", installNamespace, loadBalancerClass: "", atMs: 0, subnets: new Map() }
 
 function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2Announcer> = new Map()) {
   const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
@@ -63,9 +63,9 @@ test("a take-over is shown before its status object is written", (t) => {
   const moves = new Takeovers(() => undefined)
   const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
   const by = { component: "speaker", by: "node-2" } as const
-  moves.record([{ ...by, atMs: 1, what: "taken-over", ips: ["192.0.2.200"], from: "node-1", reasons: "it died" }])
+  moves.record([{ ...by, atMs: 1, type: "taken-over", ips: ["192.0.2.200"], from: "node-1", reasons: "it died" }])
   t.like(seen(objects, moves.answering), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
-  moves.record([{ ...by, atMs: 2, what: "given-back", ips: ["192.0.2.200"], to: "node-1" }])
+  moves.record([{ ...by, atMs: 2, type: "handed-back", ips: ["192.0.2.200"], to: "node-1" }])
   t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])
   moves.written(["192.0.2.200"])
   t.is(moves.answering.size, 0)

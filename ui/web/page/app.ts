@@ -27,8 +27,8 @@ export function App() {
   const place = useRoute()
   const { service } = place
   const view = views.find(({ id }) => id === place.view)?.id ?? "map"
-  const seen = model?.services.find(({ key }) => key === service)
-  const explanation = useExplanation(seen)
+  const serviceModel = model?.services.find(({ key }) => key === service)
+  const explanation = useExplanation(serviceModel)
   useKeys(view)
   useEffect(() => {
     document.title = `${model === undefined ? "" : `${model.cluster}: `}${view} · Troupe`
@@ -75,7 +75,7 @@ export function App() {
       ${model && html`<${Problems} problems=${model.health.problems.filter((one) => view === "map" || one.severity === "warn")} />`}
       ${shown()}
     </main>
-    ${service !== undefined && html`<${Details} key=${service} ...${{ service, seen, view, explanation }} />`}
+    ${service !== undefined && html`<${Details} key=${service} ...${{ service, serviceModel, view, explanation }} />`}
   `
 }
 

@@ -42,11 +42,12 @@ export function changesBetween(before: ViewModel, after: ViewModel): readonly Ch
     if (known.has(service)) continue
     const old = services.get(service.key)
     services.delete(service.key)
-    for (const what of serviceChanges(old, service)) changes.push({ atMs, service: service.key, ...what })
+    for (const change of serviceChanges(old, service)) changes.push({ atMs, service: service.key, ...change })
   }
   for (const { key } of services.values())
     changes.push({ atMs, severity: "plain", group: "Services were removed", text: `Service ${key} was removed` })
-  for (const what of [...nodeChanges(before, after), ...sessionChanges(before, after)]) changes.push({ atMs, ...what })
+  for (const change of [...nodeChanges(before, after), ...sessionChanges(before, after)])
+    changes.push({ atMs, ...change })
   return changes.reverse()
 }
 

@@ -11,7 +11,7 @@ export interface Focus {
   /** Key of the open Service. */
   readonly selected?: string
   /** Keys of further Services to highlight. */
-  readonly marked?: ReadonlySet<string>
+  readonly highlighted?: ReadonlySet<string>
   /** Cards show a count, and their addresses after a click. */
   readonly isCompact: boolean
 }
@@ -29,7 +29,7 @@ const maxChips = 100
 /** Shows the addresses of a node or router. Those of highlighted Services are always visible. */
 export function Addresses({ services, focus, protocol, owner }: AddressesProps) {
   const [isExpanded, setExpanded] = useState(false)
-  const isHighlighted = (key: string) => key === focus.selected || focus.marked?.has(key) === true
+  const isHighlighted = (key: string) => key === focus.selected || focus.highlighted?.has(key) === true
   const all = services.flatMap(({ key, addresses, problem }) => addresses.map((ip) => ({ key, ip, problem })))
   if (all.length === 0) return html`<p class="muted count">No ${protocol} addresses</p>`
   const count = new Set(all.map(({ ip }) => ip)).size

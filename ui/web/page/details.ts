@@ -14,44 +14,44 @@ type Explained = Explanation & {
 }
 
 /** Fetches the explanation of a Service, and again whenever the Service changes. */
-export function useExplanation(seen: ServiceModel | undefined): Explained | undefined {
-  const path = seen && `explanation?service=${encodeURIComponent(seen.key)}`
-  const { answer: explained } = useRequest<Explanation | null>(path, { state: JSON.stringify(seen) })
-  if (seen === undefined || !explained) return undefined
-  const others = explained.announcements.order.filter((node) => !seen.layer2.includes(node))
-  return { ...explained, order: [...seen.layer2, ...others] }
+export function useExplanation(serviceModel: ServiceModel | undefined): Explained | undefined {
+  const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`
+  const { answer: explained } = useRequest<Explanation | null>(path, { state: JSON.stringify(serviceModel) })
+  if (serviceModel === undefined || !explained) return undefined
+  const others = explained.announcements.order.filter((node) => !serviceModel.layer2.includes(node))
+  return { ...explained, order: [...serviceModel.layer2, ...others] }
 }
 
 interface DetailsProps {
   readonly service: string
   /** Absent if the Service does not exist. */
-  readonly seen?: ServiceModel
+  readonly serviceModel?: ServiceModel
   readonly view: string
   readonly explanation?: Explained
 }
 
 /** Shows the addresses, explanation, diagnosis and events of one Service. */
-export function Details({ service, seen, view, explanation }: DetailsProps) {
+export function Details({ service, serviceModel, view, explanation }: DetailsProps) {
   return html`
     <aside class="details" aria-label=${`Service ${service}`}>
       <a class="close" href=${hrefOf({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
-      ${seen === undefined && html`<p class="muted">There is no Service of this name and of type LoadBalancer.</p>`}
-      ${seen && html`<${Facts} seen=${seen} next=${explanation?.order.slice(seen.layer2.length)} />`}
+      ${serviceModel === undefined && html`<p class="muted">There is no Service of this name and of type LoadBalancer.</p>`}
+      ${serviceModel && html`<${Facts} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}
       ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
-      ${seen && html`<${DiagnosisPanel} service=${service} />`}
+      ${serviceModel && html`<${DiagnosisPanel} service=${service} />`}
       <${ServiceEvents} service=${service} />
     </aside>
   `
 }
 
-function Facts({ seen, next }: { readonly seen: ServiceModel; readonly next?: readonly string[] }) {
-  const { addresses, pool, layer2, bgp, problem } = seen
+function Facts({ serviceModel, next }: { readonly serviceModel: ServiceModel; readonly next?: readonly string[] }) {
+  const { addresses, pool, layer2, bgp, problem } = serviceModel
   return html`
     <p class="addresses mono">${addresses.length === 0 ? "no address" : addresses.map((ip) => html`<span>${ip}</span>`)}</p>
     <dl>
       <dt>Ports</dt>
-      <dd>${seen.ports?.join(", ") || "none"}</dd>
+      <dd>${serviceModel.ports?.join(", ") || "none"}</dd>
       <dt>Pool</dt>
       <dd>${pool ?? "none"}</dd>
       <dt>Layer 2 node</dt>
@@ -100,7 +100,7 @@ function ExplanationPanel({ explanation }: { readonly explanation: Explained }) 
 
 /** Lists the latest events of a Service. */
 function ServiceEvents({ service }: { readonly service: string }) {
-  const { answer: past } = useRequest<Timeline>(`past?about=${encodeURIComponent(service)}`, { everyMs: 2_000 })
+  const { answer: past } = useRequest<Timeline>(`past?subject=${encodeURIComponent(service)}`, { everyMs: 2_000 })
   if (past === undefined || past.events.length === 0) return null
   return html`
     <section class="events">
@@ -155,7 +155,7 @@ const adviceList = (title: string, items: readonly Advice[]) => html`
 `
 
 function DiagnosisResult({
-  diagnosis: { state, line, steps, why, candidates, fix, warnings },
+  diagnosis: { state, line, steps, evidence, candidates, fix, warnings },
 }: {
   readonly diagnosis: Diagnosis
 }) {
@@ -171,7 +171,7 @@ function DiagnosisResult({
         `,
       )}
     </ol>
-    ${why.length > 0 && html`<ul>${why.map((text) => html`<li>${text}</li>`)}</ul>`}
+    ${evidence.length > 0 && html`<ul>${evidence.map((text) => html`<li>${text}</li>`)}</ul>`}
     ${adviceList("Possible causes", candidates)} ${adviceList("What to do", fix)}
     ${warnings.map((text) => html`<p class="muted">Warning: ${text}</p>`)}
   `

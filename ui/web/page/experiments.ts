@@ -4,9 +4,9 @@ import type { Experiment } from "../../model/view-model.ts"
 import { request, type RequestError } from "./api.ts"
 
 const names = {
-  speaker: { break: "Kill speaker", mend: "Start speaker" },
-  link: { break: "Cut link", mend: "Restore link" },
-  gossip: { break: "Cut gossip", mend: "Restore gossip" },
+  speaker: { break: "Kill speaker", restore: "Start speaker" },
+  link: { break: "Cut link", restore: "Restore link" },
+  gossip: { break: "Cut gossip", restore: "Restore gossip" },
 } as const
 
 interface ExperimentsProps {
@@ -29,7 +29,7 @@ export function ExperimentButtons({ experiments, report }: ExperimentsProps) {
       ${experiments.map(
         (one) => html`
           <button type="button" disabled=${busy} class=${one.broken ? "broken" : ""} onClick=${() => change(one)}>
-            ${names[one.what][one.broken ? "mend" : "break"]}
+            ${names[one.target][one.broken ? "restore" : "break"]}
           </button>
         `,
       )}

@@ -56,11 +56,11 @@ async function run(set: (change: (before: PageState) => PageState) => void): Pro
 }
 
 /** Applies an update. Unchanged parts keep their identity. */
-function applyUpdate(before: ViewModel | undefined, { whole, model, services, gone }: ViewModelUpdate): ViewModel {
+function applyUpdate(before: ViewModel | undefined, { whole, model, services, removed }: ViewModelUpdate): ViewModel {
   if (whole || before === undefined) return { ...(model as ViewModel), services }
-  if (services.length + gone.length === 0) return { ...before, ...model }
+  if (services.length + removed.length === 0) return { ...before, ...model }
   const changed = new Map(services.map((one) => [one.key, one]))
-  const left = new Set(gone)
+  const left = new Set(removed)
   const list = before.services.flatMap((old) => {
     const next = changed.get(old.key) ?? old
     changed.delete(old.key)

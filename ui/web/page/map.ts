@@ -21,10 +21,10 @@ const maxCards = 36
 const maxDetailed = { nodes: 4, services: 12 }
 
 /** Shows routers, nodes, their addresses, and the BGP sessions between them. */
-export function MapView({ model, order = [], report, view, selected, marked }: MapProps) {
+export function MapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
   const { nodes, services, routers, sessions, experiments = [] } = model
   const isCompact = nodes.length > maxDetailed.nodes || services.length > maxDetailed.services
-  const focus: Focus = { view, isCompact, ...(selected && { selected }), ...(marked && { marked }) }
+  const focus: Focus = { view, isCompact, ...(selected && { selected }), ...(highlighted && { highlighted }) }
   const held = Map.groupBy(
     services.flatMap((service) => service.layer2.map((node) => ({ node, service }))),
     ({ node }) => node,

@@ -14,7 +14,7 @@ interface NodeProps {
   readonly rank: number
 }
 
-function stateOf({ speaker, fault: ineligibleReason }: NodeModel): {
+function stateOf({ speaker, problem: ineligibleReason }: NodeModel): {
   readonly severity: string
   readonly text?: string
 } {

@@ -65,7 +65,7 @@ interface RowsProps {
 
 function Rows({ services, selected, search, onKeyDown }: RowsProps) {
   const box = useRef<HTMLDivElement>(null)
-  const [seen, setSeen] = useState({ from: 0, count: 60 })
+  const [visible, setVisible] = useState({ from: 0, count: 60 })
   const updateVisibleRows = () => {
     const { scrollTop = 0, clientHeight = 0 } = box.current ?? {}
     const height = rowHeight()
@@ -73,7 +73,7 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
       from: Math.max(0, Math.floor(scrollTop / height) - 10),
       count: Math.ceil(clientHeight / height) + 20,
     }
-    setSeen((before) => (before.from === next.from && before.count === next.count ? before : next))
+    setVisible((before) => (before.from === next.from && before.count === next.count ? before : next))
   }
   useLayoutEffect(updateVisibleRows, [services.length])
   useEffect(() => {
@@ -89,7 +89,7 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
     else if (at + rowHeight() > element.scrollTop + element.clientHeight)
       element.scrollTop = at + rowHeight() - element.clientHeight
   }, [selected])
-  const { from, count } = seen
+  const { from, count } = visible
   return html`
     <div class="rows" ref=${box} tabindex="0" role="table" aria-label="Services" aria-rowcount=${services.length} onScroll=${updateVisibleRows} onKeyDown=${onKeyDown}>
       <div class="row head" role="row">

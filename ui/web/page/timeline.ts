@@ -21,11 +21,11 @@ const spans = [
 
 /** Shows past events, and the map at the selected time. */
 export function TimelineView({ model, selected }: TimelineProps) {
-  const [about, setAbout] = useState("")
+  const [subject, setSubject] = useState("")
   const [spanMs, setSpanMs] = useState<number>(spans[0].ms)
   const [atMs, setAtMs] = useState<number | undefined>(undefined)
   const steady = { isSteady: true }
-  const { answer: past, failure } = useRequest<Timeline>(`past?about=${encodeURIComponent(about.trim())}`, {
+  const { answer: past, failure } = useRequest<Timeline>(`past?subject=${encodeURIComponent(subject.trim())}`, {
     everyMs: 2_000,
     ...steady,
   })
@@ -37,8 +37,8 @@ export function TimelineView({ model, selected }: TimelineProps) {
         type="search"
         placeholder="Address, Service, node or router"
         aria-label="Filter events"
-        value=${about}
-        onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setAbout(currentTarget.value)}
+        value=${subject}
+        onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setSubject(currentTarget.value)}
       />
       ${spans.map(
         ({ name, ms }) =>

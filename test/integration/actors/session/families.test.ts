@@ -50,7 +50,7 @@ live("with an IPv4-only BIRD, IPv4 routes are sent and IPv6 routes are reported 
   const refused = speaker.lines.filter(({ fields }) => fields["error"] === "the peer does not support IPv6 unicast")
   t.deepEqual(refused.map(({ fields }) => String(fields["prefix"])).sort(), ["2001:db8:7::1/128", "2001:db8:8::/48"])
   await until("report", () => speaker.session("router")?.prefixesSent === 2)
-  t.is(speaker.session("router")?.prefixesWanted, 4)
+  t.is(speaker.session("router")?.prefixesDesired, 4)
   await speaker.system.stop()
   await bird.stop()
 })

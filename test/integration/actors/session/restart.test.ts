@@ -73,7 +73,7 @@ for (const internal of [false, true]) {
     const there = (prefix: string): boolean => bird.route(prefix) !== ""
     speaker.want(peer(link, [...kept, ...leaving], asn))
     await until("routes", () => [...kept, ...leaving].every(there))
-    await until("agreed", () => speaker.session("router")?.agreed?.gracefulRestart === true)
+    await until("agreed", () => speaker.session("router")?.negotiated?.gracefulRestart === true)
     const watch = new Watch(await BirdControl.open(bird.control))
     for (let round = 0; round < 3; round++) {
       t.true(await speaker.system.kill("/speaker/bgp"))

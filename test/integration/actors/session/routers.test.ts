@@ -110,7 +110,10 @@ test("a killed session actor reconnects, and another session keeps its routes an
   const other = await speaker.reached("second", "established")
   await until("route", () => first.count() === 1)
   t.true(await speaker.system.kill("/speaker/bgp/first"))
-  await until("fault", () => speaker.session("first")?.lastError === "session was restarted after a crash: killed")
+  await until(
+    "protocol-error",
+    () => speaker.session("first")?.lastError === "session was restarted after a crash: killed",
+  )
   await until("route again", () => first.count() === 1)
   await speaker.reached("first", "established")
   t.is(speaker.session("second")?.sinceMs, other.sinceMs)

@@ -42,7 +42,7 @@ const nextAddress = () => `127.0.0.${++hosts}`
 
 async function ours(name: string, encrypted: boolean, thread = false): Promise<TroupePeer> {
   const security = encrypted ? { secretKey: secret } : {}
-  return startTroupe({ name, bindAddress: nextAddress(), bindPort: 0, profile, mark: nodeMeta, ...security }, thread)
+  return startTroupe({ name, bindAddress: nextAddress(), bindPort: 0, profile, nodeMeta, ...security }, thread)
 }
 async function theirs(name: string, encrypted: boolean): Promise<Peer> {
   const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(metallbKey(Buffer.from(secret)))] : [])]
@@ -114,10 +114,11 @@ for (const encrypted of [true, false]) {
       await agree(all)
       t.deepEqual(warningsOf(them), [])
       for (const peer of us) {
-        for (const { name } of us) t.deepEqual(peer.seen.find((member) => member.name === name)?.mark, nodeMeta, name)
-        for (const { name } of them) t.is(peer.seen.find((member) => member.name === name)?.mark, undefined, name)
-        const { faults, healthScore, packetsReceived, streamsAccepted, streamsOpened } = await peer.counters()
-        t.deepEqual(faults, {})
+        for (const { name } of us)
+          t.deepEqual(peer.seen.find((member) => member.name === name)?.nodeMeta, nodeMeta, name)
+        for (const { name } of them) t.is(peer.seen.find((member) => member.name === name)?.nodeMeta, undefined, name)
+        const { errors, healthScore, packetsReceived, streamsAccepted, streamsOpened } = await peer.counters()
+        t.deepEqual(errors, {})
         t.is(healthScore, 0)
         t.true(packetsReceived > 10 && streamsAccepted + streamsOpened > 2)
       }
@@ -215,7 +216,7 @@ live(
     const views = () => all.map((peer) => `${peer.name}: ${peer.members().sort().join(" ")}`).join("; ")
     await until(() => all.every((peer) => peer.members().sort().join() === names.join()), views, 200_000)
     t.is(witness.departureMs(victim.name), undefined)
-    t.true(((await victim.counters()).faults["incarnation-too-high"] ?? 0) > 0)
+    t.true(((await victim.counters()).errors["incarnation-too-high"] ?? 0) > 0)
   },
 )
 

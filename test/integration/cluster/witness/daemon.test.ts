@@ -29,9 +29,9 @@ async function opened(args: readonly string[], env: Readonly<Record<string, stri
 test("the witness is off by default, is set by flag or environment, and is not needed at start-up", async (t) => {
   t.is(await opened([]), undefined)
   const witness = await opened(["--witness=redis://:hidden@192.0.2.1:7000/2"])
-  t.deepEqual([witness?.store.where, witness?.onSplit], ["redis://192.0.2.1:7000/2", "settle"])
+  t.deepEqual([witness?.store.displayUrl, witness?.onSplit], ["redis://192.0.2.1:7000/2", "settle"])
   const other = await opened(["--witness-split=fence"], { TROUPE_WITNESS: "unix:///run/redis.sock" })
-  t.deepEqual([other?.store.where, other?.onSplit], ["unix:///run/redis.sock", "fence"])
+  t.deepEqual([other?.store.displayUrl, other?.onSplit], ["unix:///run/redis.sock", "fence"])
   const file = path.join(directory, "password")
   fs.writeFileSync(file, "secret\n")
   t.truthy(await opened(["--witness=redis://h", `--witness-password-file=${file}`]))
@@ -89,7 +89,7 @@ test("a password that is changed while the speaker runs is read again", async (t
 const metrics: SpeakerMetrics = {
   node: "alpha",
   announced: [],
-  handOvers: { heard: 0, unheard: 0 },
+  handOvers: { confirmed: 0, timeout: 0 },
   layer2: { requestsReceived: {}, responsesSent: {}, gratuitousSent: {} },
   sessions: [],
   bfd: [],
@@ -99,7 +99,7 @@ const metrics: SpeakerMetrics = {
   configurationStale: false,
 }
 const witness: WitnessStatus = {
-  where: "redis://h:6379",
+  displayUrl: "redis://h:6379",
   up: true,
   claims: 3,
   unclaimed: 0,

@@ -52,10 +52,10 @@ async function freePort(): Promise<number> {
 }
 const claim = (epoch?: number, ip = web): WitnessRequest => ({
   ip,
-  what: omitUndefined({ kind: "claim", epoch }),
+  operation: omitUndefined({ kind: "claim", epoch }),
 })
-const watch: WitnessRequest = { ip: web, what: { kind: "watch" } }
-const release: WitnessRequest = { ip: web, what: { kind: "release" } }
+const watch: WitnessRequest = { ip: web, operation: { kind: "watch" } }
+const release: WitnessRequest = { ip: web, operation: { kind: "release" } }
 const as = (to: WitnessStore, node: string, ttlMs = 60_000) => ({
   exchange: async (...requests: readonly WitnessRequest[]) => to.exchange({ node, macs, ttlMs }, requests),
   async one(request: WitnessRequest): Promise<WitnessResponse> {
@@ -253,19 +253,22 @@ for (const [what, answer] of [
 test("the witness URL is parsed and formatted for display", (t) => {
   const where = (text: string, over = {}) => parseWitness(text, { prefix: "troupe:", ...over })
   const rows: readonly (readonly [string, object])[] = [
-    ["redis://redis.example", { where: "redis://redis.example:6379", host: "redis.example", port: 6379 }],
-    ["redis://192.0.2.9:7000/3", { where: "redis://192.0.2.9:7000/3", host: "192.0.2.9", port: 7000, db: 3 }],
-    ["redis://[2001:db8::9]", { where: "redis://[2001:db8::9]:6379", host: "2001:db8::9", port: 6379 }],
+    ["redis://redis.example", { displayUrl: "redis://redis.example:6379", host: "redis.example", port: 6379 }],
+    ["redis://192.0.2.9:7000/3", { displayUrl: "redis://192.0.2.9:7000/3", host: "192.0.2.9", port: 7000, db: 3 }],
+    ["redis://[2001:db8::9]", { displayUrl: "redis://[2001:db8::9]:6379", host: "2001:db8::9", port: 6379 }],
     [
       "rediss://r.example:1",
-      { where: "rediss://r.example:1", host: "r.example", port: 1, tls: { servername: "r.example" } },
+      { displayUrl: "rediss://r.example:1", host: "r.example", port: 1, tls: { servername: "r.example" } },
     ],
     [
       "redis://me:p%40ss@r.example",
-      { where: "redis://r.example:6379", host: "r.example", port: 6379, username: "me", password: "p@ss" },
+      { displayUrl: "redis://r.example:6379", host: "r.example", port: 6379, username: "me", password: "p@ss" },
     ],
-    ["redis://:pass@r.example", { where: "redis://r.example:6379", host: "r.example", port: 6379, password: "pass" }],
-    ["unix:///run/redis.sock", { where: "unix:///run/redis.sock", path: "/run/redis.sock" }],
+    [
+      "redis://:pass@r.example",
+      { displayUrl: "redis://r.example:6379", host: "r.example", port: 6379, password: "pass" },
+    ],
+    ["unix:///run/redis.sock", { displayUrl: "unix:///run/redis.sock", path: "/run/redis.sock" }],
   ]
   for (const [text, want] of rows)
     t.deepEqual(where(text), { ok: true, value: { prefix: "troupe:", ...want } as never })

@@ -13,7 +13,7 @@ let requestCount = 0
 function perform(command: RoutingCommand): unknown {
   switch (command.kind) {
     case "ours":
-      return port.ours()
+      return port.listOwned()
     case "apply":
       return port.apply(command.changes)
     case "reach":

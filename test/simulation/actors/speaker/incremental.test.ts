@@ -6,7 +6,7 @@ import fc from "fast-check"
 import type { Member } from "../../../../cluster/messages.ts"
 import { addressTag } from "../../../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../../../config/facts.ts"
-import { maxLivingAhead } from "../../../../decisions/announcement/failover-rank.ts"
+import { maxAliveAhead } from "../../../../decisions/announcement/failover-rank.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -107,7 +107,7 @@ function changeCluster(cluster: MemoryClusterApi, { kind, service: name, ips, ch
 const startAfter = (actions: readonly Action[], seed: number) =>
   speaker({
     seed,
-    wire: fastFailover,
+    livenessConfig: fastFailover,
     before(cluster) {
       for (const name of nodes) cluster.putNode(node(name))
       cluster.configure(dualStack)
@@ -147,7 +147,7 @@ async function assertFullElections(it: Speaker): Promise<void> {
       .find((entry) => entry.ip === decision.ips[0])
       ?.ahead?.filter((name) => candidates.includes(name))
     if (place !== 0)
-      assert.deepEqual(ahead, place > 0 && place <= maxLivingAhead ? candidates.slice(0, place) : undefined)
+      assert.deepEqual(ahead, place > 0 && place <= maxAliveAhead ? candidates.slice(0, place) : undefined)
   }
 }
 

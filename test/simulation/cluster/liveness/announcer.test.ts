@@ -19,7 +19,7 @@ const macs: Readonly<Record<string, string>> = {
 }
 const marked = (name: string, state: Member["state"] = "alive"): Member => ({
   ...member(name, state),
-  mark: { version: 1, macs: [macs[name] ?? ""] },
+  nodeMeta: { version: 1, macs: [macs[name] ?? ""] },
 })
 const all = () => ["alpha", "bravo", "charlie"].map((name) => marked(name))
 
@@ -27,7 +27,7 @@ const told = (it: Speaker) => tablesAfter(it.layer2.at(-1) ?? []).at(-1)?.wire
 
 /** 192.0.2.10 is led by charlie, which is us; .12 by bravo, then alpha, then charlie; .13 by alpha, then charlie. */
 async function started(over: Parameters<typeof speaker>[0] = {}): Promise<Speaker> {
-  const it = await speaker({ wire, ...over })
+  const it = await speaker({ livenessConfig: wire, ...over })
   await it.change((cluster) => {
     for (const last of [10, 12, 13]) put(cluster, `web-${last}`, `192.0.2.${last}`)
   })
@@ -87,7 +87,7 @@ test("a live member without node meta turns liveness off", async (t) => {
 })
 
 test("liveness and conflict detection can be turned off", async (t) => {
-  const strangersOnly = await started({ wire: { liveness: false, conflictPolicy: "cease" } })
+  const strangersOnly = await started({ livenessConfig: { liveness: false, conflictPolicy: "cease" } })
   t.like(told(strangersOnly), { liveness: false, conflictPolicy: "cease", standby: [] })
   const nothing = await speaker()
   await nothing.members(...all())
@@ -98,8 +98,11 @@ test("liveness and conflict detection can be turned off", async (t) => {
 test("the node meta lists this node's MACs, also after a gossip restart", async (t) => {
   const it = await started()
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"] })
-  const marks = () => it.gossip.at(-1)?.filter((message) => message.kind === "mark")
-  const mark = { kind: "mark", mark: { version: nodeMetaVersion, macs: ["02:00:00:00:00:0c"], claims: [] } } as const
+  const marks = () => it.gossip.at(-1)?.filter((message) => message.kind === "node-meta")
+  const mark = {
+    kind: "node-meta",
+    nodeMeta: { version: nodeMetaVersion, macs: ["02:00:00:00:00:0c"], claims: [] },
+  } as const
   t.deepEqual(marks(), [mark])
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"], requestsReceived: { "192.0.2.10": 1 } })
   t.is(marks()?.length, 1)
@@ -113,7 +116,7 @@ test("a node with a drain taint hands over once another speaker supports drains"
   await it.change((cluster) => cluster.putNode(node("charlie", { taints })))
   t.true(it.addresses()?.includes("192.0.2.10"), "the others would not announce in its place")
   const knowing = ["alpha", "bravo", "charlie"].map(
-    (name): Member => ({ ...marked(name), mark: { version: nodeMetaVersion, macs: [macs[name] ?? ""] } }),
+    (name): Member => ({ ...marked(name), nodeMeta: { version: nodeMetaVersion, macs: [macs[name] ?? ""] } }),
   )
   await it.members(...knowing)
   t.deepEqual(it.addresses(), [])
@@ -128,7 +131,7 @@ test("a contest triggers one state exchange with the other member", async (t) =>
       atMs: 0,
       interface: "eth0",
       mac: macs["charlie"] ?? "",
-      event: { what: "contested", ip: ip(address), by, mac: macs[by] ?? "", defended: true },
+      event: { kind: "contested", ip: ip(address), by, mac: macs[by] ?? "", defended: true },
     })
   for (const address of ["192.0.2.12", "192.0.2.13"]) contested(address, "bravo")
   contested("192.0.2.12", "alpha")
@@ -150,15 +153,15 @@ test("a liveness event becomes an Event of the Service", async (t) => {
   const address = ip("192.0.2.12")
   it.system.send(to, {
     ...where,
-    event: { what: "taken-over", ip: address, from: "bravo", cause: "process-dead", reasons: [] },
+    event: { kind: "taken-over", ip: address, from: "bravo", cause: "process-dead", reasons: [] },
   })
   it.system.send(to, {
     ...where,
-    event: { what: "conflict", ip: address, mac: "02:00:00:00:00:ee", answer: "defended" },
+    event: { kind: "conflict", ip: address, mac: "02:00:00:00:00:ee", answer: "defended" },
   })
   it.system.send(to, {
     ...where,
-    event: { what: "split-brain", ip: address, node: "bravo", mac: macs["bravo"] ?? "" },
+    event: { kind: "split-brain", ip: address, node: "bravo", mac: macs["bravo"] ?? "" },
   })
   await it.quiet()
   const events = it.cluster.events.filter(({ key }) => key === "default/web-12")

@@ -67,12 +67,12 @@ test("the only speaker stops without waiting", async (t) => {
 
 test("a drain by command loses no request and survives actor crashes", async (t) => {
   await bySeed({}, async (it, seed) => {
-    t.like(layer2Of(await it.drainStatus("charlie")), { state: "announced", to: "bravo", alone: false })
+    t.like(layer2Of(await it.drainStatus("charlie")), { state: "announced", to: "bravo", isOnlyCandidate: false })
     it.drain("charlie", true)
     goesTo(t, await asking(it, 3000), "bravo", seed)
     const status = await it.drainStatus("charlie")
-    t.like(status, { command: true, fault: "drain-command", done: true, routes: {} })
-    t.like(layer2Of(status), { service: "default/web-0", protocol: "layer2", state: "gone", to: "bravo" })
+    t.like(status, { command: true, ineligibleReason: "drain-command", done: true, routes: {} })
+    t.like(layer2Of(status), { service: "default/web-0", protocol: "layer2", state: "moved", to: "bravo" })
     t.deepEqual(
       it.api.events.filter(({ reason }) => reason === "handedOver").map(({ message }) => message),
       [`node "charlie" has handed over ${web} on eth0 (it is drained: \`troupe drain\` was run there) to "bravo"`],
@@ -101,7 +101,7 @@ test("drained by taint, and the taint taken away: without a gap either way", asy
   await bySeed({}, async (it, seed) => {
     it.api.putNode(it.nodeOf("charlie", taint("troupe.dev/drain")))
     goesTo(t, await asking(it, 3000), "bravo", seed)
-    t.is((await it.status("charlie"))?.fault, "drain-taint")
+    t.is((await it.status("charlie"))?.ineligibleReason, "drain-taint")
     it.api.putNode(it.nodeOf("charlie"))
     goesTo(t, await asking(it, 3000), "charlie", seed)
   })
@@ -148,7 +148,7 @@ test("the out-of-service taint moves the address at once", async (t) => {
     it.api.putNode(it.nodeOf("charlie", taint("node.kubernetes.io/out-of-service")))
     await it.sim.runFor(100)
     t.deepEqual((await asking(it, 3000)).by, ["bravo"], `seed ${seed}`)
-    t.is((await it.status("charlie"))?.fault, "out-of-service")
+    t.is((await it.status("charlie"))?.ineligibleReason, "out-of-service")
   })
 })
 
@@ -157,16 +157,16 @@ test("MetalLB's speaker is next: one of ours takes it; where there is none, the 
     it.drain("charlie", true)
     await it.sim.runFor(500)
     // The plain speaker of this test goes by the same decisions as ours, so that it is not asked here.
-    t.like(layer2Of(await it.drainStatus("charlie")), { state: "gone", to: "alpha" }, `seed ${seed}`)
+    t.like(layer2Of(await it.drainStatus("charlie")), { state: "moved", to: "alpha" }, `seed ${seed}`)
   })
   const it = cluster(7, { hosts: 3, plainHosts: ["alpha", "bravo"] })
   await it.settled()
   await it.answeredBy("charlie", 1000)
-  t.like(layer2Of(await it.drainStatus("charlie")), { state: "announced", alone: true })
+  t.like(layer2Of(await it.drainStatus("charlie")), { state: "announced", isOnlyCandidate: true })
   it.drain("charlie", true)
   await it.sim.runFor(1000)
   const status = await it.drainStatus("charlie")
-  t.like(layer2Of(status), { state: "stays", alone: true })
+  t.like(layer2Of(status), { state: "retained", isOnlyCandidate: true })
   t.true((await it.client.resolve(web, it.sim)).includes("charlie"))
 })
 

@@ -12,7 +12,7 @@ test("an address that was taken over is not named any more when its Service is g
   it.api.deleteService("default/web-0")
   await it.sim.runFor(15_000)
   const status = await it.status("bravo")
-  t.deepEqual(status?.liveness?.wire?.taken, [])
+  t.deepEqual(status?.liveness?.report?.taken, [])
 })
 
 test("a connection that ends after the watch does not wake it", async (t) => {

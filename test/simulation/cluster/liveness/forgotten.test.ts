@@ -50,7 +50,7 @@ test("forgotten, and pauses for 300 ms every second: it keeps its address", asyn
     t.deepEqual(await it.client.resolve(ip("192.0.2.10"), it.sim), ["charlie"])
   }
   t.deepEqual(eventsOf(it, fromMs), [])
-  t.deepEqual((await it.status("bravo"))?.liveness?.wire?.yielded, ["192.0.2.10"])
+  t.deepEqual((await it.status("bravo"))?.liveness?.report?.yielded, ["192.0.2.10"])
 })
 
 test("with another key, heartbeats prove nothing: both rings answer, as with MetalLB, and the split is reported", async (t) => {

@@ -38,8 +38,8 @@ async function misled(it: Cluster, cache: ReadonlyMap<Ip, string>, mac: string, 
 }
 
 const directions = {
-  "cannot send": (it: Cluster, other: string) => it.sim.network.lose(half, other, 1),
-  "cannot receive": (it: Cluster, other: string) => it.sim.network.lose(other, half, 1),
+  "cannot send": (it: Cluster, other: string) => it.sim.network.setLoss(half, other, 1),
+  "cannot receive": (it: Cluster, other: string) => it.sim.network.setLoss(other, half, 1),
 }
 
 for (const [what, cut] of Object.entries(directions))

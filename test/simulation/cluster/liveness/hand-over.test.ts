@@ -32,7 +32,7 @@ function scene(liveness = true) {
     takes: () => segment.answering.taken.has(vip),
     yields: () => segment.answering.yielded.has(vip),
     announced: () => host.announced.length > 0,
-    handedOver: () => host.events.filter(({ what }) => what === "handed-over"),
+    handedOver: () => host.events.filter(({ kind: what }) => what === "handed-over"),
   }
 }
 
@@ -55,7 +55,7 @@ for (const [name, after] of [
       t.true(it.handsOver(), "a question may be under way")
       it.pass(2)
       t.false(it.handsOver() || it.takes())
-      t.deepEqual(it.handedOver(), [{ what: "handed-over", ip: vip, to: "next", mac: mac.next, afterMs: 300 }])
+      t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, to: "next", mac: mac.next, afterMs: 300 }])
       t.false(it.announced())
       it.tell(after)
       t.false(it.handsOver() || it.takes())
@@ -71,7 +71,7 @@ test("a hand-over times out after two seconds, despite further updates", (t) => 
   t.true(it.handsOver())
   it.pass(2)
   t.false(it.handsOver())
-  t.deepEqual(it.handedOver(), [{ what: "handed-over", ip: vip, afterMs: 2000 }])
+  t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, afterMs: 2000 }])
 })
 
 test("a better node came back and is slow to begin: a candidate answers for it, up to ten seconds", (t) => {
@@ -91,7 +91,7 @@ test("an announcement from an unknown MAC ends a hand-over", (t) => {
   it.claim(mac.stranger)
   it.pass(51)
   t.false(it.handsOver())
-  t.deepEqual(it.handedOver(), [{ what: "handed-over", ip: vip, mac: mac.stranger, afterMs: 0 }])
+  t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, mac: mac.stranger, afterMs: 0 }])
 })
 
 test("our own announcement, which the segment sends back, is not the next leader's", (t) => {
@@ -130,7 +130,7 @@ test("an announcement just before the election result ends the hand-over", (t) =
   t.true(it.handsOver())
   it.pass(101)
   t.false(it.handsOver() || it.announced())
-  t.deepEqual(it.handedOver(), [{ what: "handed-over", ip: vip, to: "next", mac: mac.next, afterMs: 50 }])
+  t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, to: "next", mac: mac.next, afterMs: 50 }])
   // A claim that nothing explains is contradicted.
   const other = scene()
   other.tell(own)

@@ -8,7 +8,7 @@ import { comparePair, describeScenario, scenarioOf } from "../../../support/live
 const address = ip("192.0.2.1")
 const start = (nodes: number, ranking = [0, 1, 2], loss = 0) =>
   new Model({ seed: 1, nodes, loss, rankings: new Map([[address, ranking]]) }).run(6000)
-const takeovers = ({ events }: Model) => events.filter(({ what }) => what === "taken-over")
+const takeovers = ({ events }: Model) => events.filter(({ kind: what }) => what === "taken-over")
 
 function powerOff(model: Model, ...indexes: readonly number[]): void {
   for (const index of indexes) {

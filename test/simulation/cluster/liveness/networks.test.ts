@@ -140,7 +140,7 @@ for (const [family, prefix] of [
     it.blocked.set(it.leader, "heartbeats")
     await it.sim.runFor(3000)
     t.deepEqual([it.cache.get(address), await it.resolve(address)], [it.leader, [it.leader]])
-    const { responsive, unresponsive } = (await it.status(it.leader))?.liveness?.wire?.heartbeats?.["eth0"] ?? {}
+    const { responsive, unresponsive } = (await it.status(it.leader))?.liveness?.report?.heartbeats?.["eth0"] ?? {}
     t.deepEqual([responsive, unresponsive?.toSorted()], [[], it.others])
     it.sim.network.kill(it.leader)
     await it.sim.runFor(10_000)

@@ -30,7 +30,7 @@ test("the leader's speaker is killed: its machine refuses connections, and the n
     t.deepEqual(await it.client.resolve(web, it.sim), ["bravo"])
     const status = await it.status("bravo")
     t.true(status?.services[0]?.layer2.announced)
-    t.deepEqual(status?.liveness?.wire?.taken, [])
+    t.deepEqual(status?.liveness?.report?.taken, [])
     t.is(it.logged("takeOver").length, 1)
     t.deepEqual(
       it.api.events.filter(({ reason }) => reason === "takenOver").map(({ message }) => message),
@@ -91,7 +91,7 @@ test("pauses of 300 ms and 5 % loss cause no take-over", async (t) => {
       for (const host of it.hosts) {
         const status = await it.status(host)
         t.is(status?.liveness?.state, "on")
-        counts.push(status?.liveness?.wire?.counts)
+        counts.push(status?.liveness?.report?.counts)
       }
       const sum = (what: "pauses" | "probesMissed") => counts.reduce((all, one) => all + (one?.[what] ?? 0), 0)
       t.true(sum("pauses") > 0, "who slept has noticed")
@@ -142,9 +142,9 @@ test("while one member does not take part, gossip alone decides", async (t) => {
   t.deepEqual((await it.status("bravo"))?.liveness, {
     state: "off",
     reason: "alpha does not send heartbeats",
-    ...((await it.status("bravo"))?.liveness?.wire === undefined
+    ...((await it.status("bravo"))?.liveness?.report === undefined
       ? {}
-      : { wire: (await it.status("bravo"))?.liveness?.wire }),
+      : { report: (await it.status("bravo"))?.liveness?.report }),
   } as never)
   it.sim.network.killProcess("charlie")
   await it.sim.runFor(2000)

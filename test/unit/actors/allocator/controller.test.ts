@@ -120,7 +120,7 @@ test("an invalid configuration changes nothing, and all its errors are reported"
   await until(async () => (await metrics()).configuration.stale)
   const line = log.lines.find(({ message }) => message === "failed to parse the configuration")
   t.is(line?.fields["error"], "parsing address pool p: pool has no prefixes defined")
-  t.deepEqual(line?.fields["faults"], [
+  t.deepEqual(line?.fields["errors"], [
     "IPAddressPool p: parsing address pool p: pool has no prefixes defined",
     'IPAddressPool q: parsing address pool q: invalid CIDR "nonsense" in pool "q": invalid CIDR "nonsense"',
   ])

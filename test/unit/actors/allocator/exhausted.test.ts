@@ -25,7 +25,7 @@ const state = (...exhausted: string[]) => ({
   running: undefined as { key: string; mode: "converge"; mayHaveChanged: boolean } | undefined,
 })
 const refusal = (pool: string, free: readonly Family[] = []): AllocationReason => ({
-  kind: "pool-passed-over",
+  kind: "pool-skipped",
   pool,
   reasons: { kind: "pool-exhausted", pool, wanted: ["ipv4"], free },
 })

@@ -32,7 +32,7 @@ function started() {
     connection: { kind: "connected" },
     missing: false,
     listen: (listener) => void listeners.push(listener),
-    listAgain: async () => undefined,
+    relist: async () => undefined,
     stop: async () => undefined,
   })
   const cluster = { request } as unknown as Cluster

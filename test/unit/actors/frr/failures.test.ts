@@ -20,7 +20,7 @@ function setUp(t: ExecutionContext) {
   const log = memoryLog()
   const frr: { answer: Result<string, string> } = { answer: err("no such file") }
   const query = async () => frr.answer
-  const host = frrFilesHost({ files, hostname: "node-a", logLevel: "error", debounceMs: 100, ask: query, log, time })
+  const host = frrFilesHost({ files, hostname: "node-a", logLevel: "error", debounceMs: 100, query, log, time })
   t.teardown(() => host.stop())
   let seen: FrrStatus | undefined
   host.follow((one) => {

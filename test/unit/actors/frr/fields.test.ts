@@ -85,16 +85,16 @@ async function observe(it: Awaited<ReturnType<typeof speaker>>, read: () => unkn
     await it.change((cluster) =>
       cluster.configure({ pools, peers, bgpAdvertisements, l2Advertisements: [], bfdProfiles, passwordSecrets }),
     )
-    const { faults } = (await it.status()).configuration
-    if (faults.length > 0) throw new Error(faults.join("\n"))
+    const { errors } = (await it.status()).configuration
+    if (errors.length > 0) throw new Error(errors.join("\n"))
     return read()
   }
 }
 
 test("docs/bgp.md lists the fields that each backend supports", async (t) => {
   const native = await speaker({ gossip: "off" })
-  const frrSpeaker = await speakerWithFrr({ mode: "frr", secrets: "read-here" })
-  const frrK8s = await speakerWithFrr({ mode: "frr-k8s", secrets: "read-there" })
+  const frrSpeaker = await speakerWithFrr({ mode: "frr", secrets: "speaker" })
+  const frrK8s = await speakerWithFrr({ mode: "frr-k8s", secrets: "backend" })
   t.teardown(() => Promise.all([native, frrSpeaker, frrK8s].map(({ system }) => system.stop())))
   const nothing = { routers: [], bfdProfiles: [] }
   const options = { hostname: "node", logLevel: "error" }

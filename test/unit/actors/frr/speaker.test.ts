@@ -8,7 +8,7 @@ import { peerNamed } from "../../../support/configuration.ts"
 import { put } from "../../../support/speaker/harness.ts"
 import { speakerWithFrr } from "./speaker.ts"
 
-async function started(t: ExecutionContext, frr: SpeakerConfig["frr"] = { mode: "frr-k8s", secrets: "read-there" }) {
+async function started(t: ExecutionContext, frr: SpeakerConfig["frr"] = { mode: "frr-k8s", secrets: "backend" }) {
   const it = await speakerWithFrr(frr)
   t.teardown(() => it.system.stop())
   const { frrHost } = it
@@ -39,7 +39,7 @@ test("FRR's session loss and recovery appear in status, objects and metrics", as
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
   await it.pass(200)
   const sessions = async () => (await it.status()).sessions
-  t.like((await sessions())[0], { name: "router", state: "idle", prefixesWanted: 1, prefixesSent: 0 })
+  t.like((await sessions())[0], { name: "router", state: "idle", prefixesDesired: 1, prefixesSent: 0 })
   it.frrHost.report({
     sessions: new Map([["10.0.0.254", { state: "established", bfd: "up" }]]),
     announced: new Set(["192.0.2.1/32"]),
@@ -55,7 +55,7 @@ test("FRR's session loss and recovery appear in status, objects and metrics", as
 })
 
 test("a rejected configuration is reported once in log, Event and condition, without the password", async (t) => {
-  const it = await started(t, { mode: "frr-k8s", secrets: "read-here" })
+  const it = await started(t, { mode: "frr-k8s", secrets: "speaker" })
   await it.change((cluster) => cluster.configure({ peers: [peerNamed("router", { ...router, password: "hunter2" })] }))
   it.frrHost.report({ problem: "multiple passwords: hunter2" })
   await it.pass(1_000)
@@ -110,11 +110,11 @@ test("passwords are passed as text, from a Secret, or as a Secret reference", as
     { password: "hunter2", passwordSecret: undefined },
     { password: undefined, passwordSecret },
   ]
-  t.deepEqual(await written("read-there", { password: "hunter2" }), byText)
-  t.deepEqual(await written("read-there", { passwordSecret }), byName, "frr-k8s in our namespace")
-  t.deepEqual(await written("read-here", { passwordSecret }), byText, "frr-k8s elsewhere")
+  t.deepEqual(await written("backend", { password: "hunter2" }), byText)
+  t.deepEqual(await written("backend", { passwordSecret }), byName, "frr-k8s in our namespace")
+  t.deepEqual(await written("speaker", { passwordSecret }), byText, "frr-k8s elsewhere")
   t.deepEqual(
-    await written("only-there", { passwordSecret }, false),
+    await written("backend-only", { passwordSecret }, false),
     byName,
     "elsewhere, with passthrough: no Secret here",
   )

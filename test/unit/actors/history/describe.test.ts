@@ -15,7 +15,7 @@ const session: SessionReport = {
   peerASN: 64501,
   state: "established",
   sinceMs: 1_700_000_010_000,
-  prefixesWanted: 1,
+  prefixesDesired: 1,
   prefixesSent: 1,
   updatesSent: 1,
   ups: 1,
@@ -35,7 +35,7 @@ test("a speaker's events are described in order", async (t) => {
   const describeAll = async (): Promise<readonly string[]> => {
     const reply = it.system.ask<HistoryCommand, HistoryPage>(
       historyRef,
-      (replyTo) => ({ kind: "read", query: { about: [] }, waitMs: 0, replyTo }),
+      (replyTo) => ({ kind: "read", query: { subjects: [] }, waitMs: 0, replyTo }),
       1000,
     )
     await it.quiet()

@@ -4,20 +4,20 @@ import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 
 const announcementStart = (atMs: number, service: string, ip: string): HistoryEntry => ({
   atMs,
-  what: "announcement-begun",
+  type: "announcement-started",
   service,
   ips: [ip],
   protocol: "layer2",
 })
 const ended = (atMs: number, service: string, ip: string): HistoryEntry => ({
   atMs,
-  what: "announcement-ended",
+  type: "announcement-ended",
   service,
   ips: [ip],
   protocol: "layer2",
 })
-const taken = (atMs: number): HistoryEntry => ({ atMs, what: "taken-over", ips: ["192.0.2.9"], from: "alpha" })
-const all = { about: [] }
+const taken = (atMs: number): HistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.9"], from: "alpha" })
+const all = { subjects: [] }
 const times = (lines: readonly string[]) => lines.map((line) => (JSON.parse(line) as HistoryEntry).atMs)
 
 test("a full list drops the oldest entries but keeps ongoing announcements", (t) => {
@@ -36,7 +36,7 @@ test("a full list drops the oldest entries but keeps ongoing announcements", (t)
 test("facts of deleted Services are dropped even without a final decision", (t) => {
   const list = new EntryList(10, "a")
   const fact = (atMs: number, service: string, endpoints: number) =>
-    list.add({ atMs, what: "fact", about: `service ${service}`, is: { endpoints } })
+    list.add({ atMs, type: "fact", subject: `service ${service}`, value: { endpoints } })
   fact(1, "default/web", 1)
   list.add(announcementStart(1, "default/web", "192.0.2.1"))
   for (let i = 2; i <= 1000; i++) {
@@ -56,11 +56,11 @@ test("repeated entries are dropped after an actor restart, but recorded after a 
   t.truthy(list.add(announcementStart(1, "default/web", "192.0.2.1")))
   t.falsy(list.add(announcementStart(2, "default/web", "192.0.2.1")))
   t.truthy(list.add(announcementStart(3, "default/web", "192.0.2.7")), "another address is news")
-  const refused = (atMs: number, reasons: string): HistoryEntry => ({ atMs, what: "configuration-refused", reasons })
+  const refused = (atMs: number, reasons: string): HistoryEntry => ({ atMs, type: "configuration-refused", reasons })
   t.truthy(list.add(refused(4, "pool a overlaps")))
   t.falsy(list.add(refused(4, "pool a overlaps")))
   t.truthy(list.add(refused(4, "pool b overlaps")), "another reason, too")
-  list.add({ atMs: 4, what: "started", version: "1" })
+  list.add({ atMs: 4, type: "started", version: "1" })
   t.truthy(list.add(announcementStart(5, "default/web", "192.0.2.7")))
 })
 
@@ -81,7 +81,7 @@ test("a cursor stays valid across a process restart", (t) => {
 test("a Service matches with or without its namespace, and an address only in full", (t) => {
   const list = new EntryList(10, "a")
   list.add(announcementStart(1, "default/web", "192.0.2.10"))
-  const found = (name: string) => list.read({ about: [name] }).lines.length
+  const found = (name: string) => list.read({ subjects: [name] }).lines.length
   t.deepEqual(["default/web", "web", "192.0.2.10"].map(found), [1, 1, 1])
   t.deepEqual(["eb", "192.0.2.1", "layer2", "default"].map(found), [0, 0, 0, 0])
 })

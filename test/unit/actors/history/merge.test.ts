@@ -6,7 +6,7 @@ import { reconstructState } from "../../../../actors/history/historical-state.ts
 const ips = ["192.0.2.1"]
 const leads = (atMs: number): HistoryEntry => ({
   atMs,
-  what: "announcement-begun",
+  type: "announcement-started",
   service: "default/web",
   ips,
   protocol: "layer2",
@@ -37,7 +37,7 @@ test("a clock offset of an hour is corrected, and one within the round trip is n
 
 test("a hand-over sorts after the takeover despite clock skew", (t) => {
   const merged = mergeHistories([
-    fetched("bravo", [{ atMs: 2000, what: "given-back", ips, to: "alpha" }]),
+    fetched("bravo", [{ atMs: 2000, type: "handed-back", ips, to: "alpha" }]),
     fetched("charlie", [leads(2001)]),
     fetched("alpha", [leads(2005)]),
   ])
@@ -49,12 +49,12 @@ test("a hand-over sorts after the takeover despite clock skew", (t) => {
 
 test("the announcing node is reconstructed throughout a fail-over and fail-back", (t) => {
   const merged = mergeHistories([
-    fetched("alpha", [leads(1000), { atMs: 5000, what: "started", version: "1" }, leads(5500)]),
+    fetched("alpha", [leads(1000), { atMs: 5000, type: "started", version: "1" }, leads(5500)]),
     fetched("bravo", [
-      { atMs: 2000, what: "taken-over", ips, from: "alpha" },
+      { atMs: 2000, type: "taken-over", ips, from: "alpha" },
       leads(4000),
-      { ...leads(5600), what: "announcement-ended", to: "alpha" } as HistoryEntry,
-      { atMs: 5510, what: "given-back", ips, to: "alpha" },
+      { ...leads(5600), type: "announcement-ended", to: "alpha" } as HistoryEntry,
+      { atMs: 5510, type: "handed-back", ips, to: "alpha" },
     ]),
   ])
   const answers = (atMs: number) => reconstructState(merged, atMs).addresses.get("192.0.2.1")?.layer2
@@ -70,9 +70,9 @@ test("the announcing node is reconstructed throughout a fail-over and fail-back"
 })
 
 test("a speaker's start ends its earlier announcements", (t) => {
-  const bgp: HistoryEntry = { atMs: 1000, what: "announcement-begun", service: "default/web", ips, protocol: "bgp" }
-  const session: HistoryEntry = { atMs: 1100, what: "session-up", peer: "router", address: "192.0.2.254" }
-  const merged = mergeHistories([fetched("alpha", [bgp, session, { atMs: 3000, what: "started", version: "1" }])])
+  const bgp: HistoryEntry = { atMs: 1000, type: "announcement-started", service: "default/web", ips, protocol: "bgp" }
+  const session: HistoryEntry = { atMs: 1100, type: "session-up", peer: "router", address: "192.0.2.254" }
+  const merged = mergeHistories([fetched("alpha", [bgp, session, { atMs: 3000, type: "started", version: "1" }])])
   t.deepEqual(reconstructState(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
   t.deepEqual(reconstructState(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
   t.deepEqual(reconstructState(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])

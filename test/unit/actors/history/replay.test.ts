@@ -25,7 +25,7 @@ async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
 function newest(own: Disk): readonly (HistoryEntry | RecordedFact)[] {
   const list = new EntryList(20, "a")
   for (const one of own.recorded()) list.add(one)
-  return list.read({ about: [], facts: true }).lines.map((line) => JSON.parse(line) as HistoryEntry | RecordedFact)
+  return list.read({ subjects: [], facts: true }).lines.map((line) => JSON.parse(line) as HistoryEntry | RecordedFact)
 }
 
 const seeds = Array.from({ length: Number(process.env["SEEDS"] ?? 5) }, (_, i) => i + 1)
@@ -59,8 +59,8 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
 
   // Adding the exclude label to the facts changes the decision, as a different version might.
   const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
-  const excluded = (line: RecordedFact): RecordedFact => ({ ...line, is: { ...(line.is as object), labels } })
-  write(lines.map((line) => (line.what === "fact" && line.about === `node ${host}` ? excluded(line) : line)))
+  const excluded = (line: RecordedFact): RecordedFact => ({ ...line, value: { ...(line.value as object), labels } })
+  write(lines.map((line) => (line.type === "fact" && line.subject === `node ${host}` ? excluded(line) : line)))
   const other = await run(file)
   t.is(other.code, 2, other.out)
   t.regex(other.out, new RegExp(`${host} +then  advertises 192\\.0\\.2\\.`))

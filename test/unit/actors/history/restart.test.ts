@@ -46,7 +46,7 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
   const read = (waitMs = 0, after?: string) =>
     query<HistoryPage>((replyTo) => ({
       kind: "read",
-      query: { about: [], ...(after !== undefined && { after }) },
+      query: { subjects: [], ...(after !== undefined && { after }) },
       waitMs,
       replyTo,
     }))
@@ -64,9 +64,9 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
   }
 }
 
-const taken = (atMs: number): HistoryEntry => ({ atMs, what: "taken-over", ips: ["192.0.2.1"], from: "alpha" })
-const assigned: HistoryEntry = { atMs: 1, what: "address-given", service: "default/web", ips: ["192.0.2.1"] }
-const kinds = (entries: readonly HistoryEntry[]) => entries.map(({ what }) => what)
+const taken = (atMs: number): HistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.1"], from: "alpha" })
+const assigned: HistoryEntry = { atMs: 1, type: "address-assigned", service: "default/web", ips: ["192.0.2.1"] }
+const kinds = (entries: readonly HistoryEntry[]) => entries.map(({ type: what }) => what)
 
 test("a restarted process loads its history, even with a truncated last line", async (t) => {
   const file = `${directory(t)}/new/speaker.jsonl`
@@ -74,13 +74,13 @@ test("a restarted process loads its history, even with a truncated last line", a
   first.record(assigned)
   first.record(taken(2))
   await first.end()
-  fs.appendFileSync(file, '{"atMs":3,"what":"taken-ov')
+  fs.appendFileSync(file, '{"atMs":3,"type":"taken-ov')
 
   const second = startProcess(t, file)
   second.record(taken(4))
-  t.deepEqual(kinds(await second.entries()), ["address-given", "taken-over", "stopped", "taken-over"])
+  t.deepEqual(kinds(await second.entries()), ["address-assigned", "taken-over", "stopped", "taken-over"])
   await second.end()
-  t.is((await startProcess(t, file).entries()).filter(({ what }) => what === "taken-over").length, 2)
+  t.is((await startProcess(t, file).entries()).filter(({ type: what }) => what === "taken-over").length, 2)
 })
 
 test.serial("files are rotated, and the newest contains the active entries", async (t) => {
@@ -116,7 +116,7 @@ test.serial("files stay small with many Services, and the newest contains their 
       service: facts.key,
       before: [],
       decision: { state: "assigned", ingress: [address], condition },
-      on: { service: facts, pools, hints: {}, exchanges: [] },
+      inputs: { service: facts, pools, hints: {}, exchanges: [] },
       reasons: [],
     })
   }
@@ -138,9 +138,9 @@ test("repeated restarts in a large cluster lose neither active nor recent entrie
   for (let atMs = 1000; atMs < 1003; atMs++) {
     const next = startProcess(t, file, 100)
     const entries = await next.entries()
-    t.is(entries.filter(({ what }) => what === "address-given").length, 3000)
+    t.is(entries.filter(({ type: what }) => what === "address-assigned").length, 3000)
     t.true(kinds(entries).includes("taken-over"), `${atMs}`)
-    next.record({ atMs, what: "session-down", peer: "router", address: "192.0.2.9" })
+    next.record({ atMs, type: "session-down", peer: "router", address: "192.0.2.9" })
     await next.end()
   }
 })
@@ -160,7 +160,7 @@ test("the history works in memory if its directory is not writable", async (t) =
   const only = startProcess(t, `${file}/speaker.jsonl`)
   fs.mkdirSync(`${file}/speaker.jsonl`)
   only.record(assigned)
-  t.true((await only.entries()).some(({ what }) => what === "address-given"))
+  t.true((await only.entries()).some(({ type: what }) => what === "address-assigned"))
   await only.end().catch(() => undefined)
   const other = startProcess(t, "/proc/no-such-place/speaker.jsonl")
   other.record(assigned)
@@ -194,5 +194,5 @@ test("the history recovers from its file after repeated crashes", async (t) => {
       return history?.children[0]?.status === "running" ? true : undefined
     })
   }
-  t.true((await one.entries()).some(({ what }) => what === "address-given"))
+  t.true((await one.entries()).some(({ type: what }) => what === "address-assigned"))
 })

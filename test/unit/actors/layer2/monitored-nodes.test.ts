@@ -5,7 +5,7 @@ import type { Layer2State } from "../../../../actors/layer2/state.ts"
 test("a removed interface leaves no entry behind", (t) => {
   let nodes: Layer2State["monitoredNodes"] = new Map()
   const report = (name: string, received: readonly string[]) => {
-    nodes = withMonitoredNodes(nodes, { kind: "interface-nodes", name, nodes: { heard: received, silent: [] } })
+    nodes = withMonitoredNodes(nodes, { kind: "interface-nodes", name, nodes: { responsive: received, silent: [] } })
   }
   report("eth0", ["bravo"])
   for (let i = 0; i < 1000; i++) {
@@ -14,5 +14,5 @@ test("a removed interface leaves no entry behind", (t) => {
     report(`pod${i}`, [])
   }
   t.deepEqual([...nodes.keys()], ["eth0"])
-  t.deepEqual(mergeMonitoredNodes(nodes), { kind: "monitored-nodes", heard: ["bravo"], silent: [] })
+  t.deepEqual(mergeMonitoredNodes(nodes), { kind: "monitored-nodes", responsive: ["bravo"], silent: [] })
 })

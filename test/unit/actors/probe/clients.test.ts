@@ -49,7 +49,7 @@ test("requests for `troupe diagnose` are counted for each sender, and none is fo
   const addRequests = (known: FrameCounts, from: number, times: number) => {
     const ledger = new FrameCounter(() => undefined)
     ledger.add("requestsReceived", web)
-    const one = { ip: web, mac: macOf(from), interface: "eth0", byBroadcast: 1, toThisNodeAlone: 0, answered: 1 }
+    const one = { ip: web, mac: macOf(from), interface: "eth0", byBroadcast: 1, unicastToThisNode: 0, answered: 1 }
     for (let i = 0; i < times; i++) ledger.addProbe({ ...one, atMs: 1_000 })
     return sum(known, ledger.take() ?? noCounts)
   }
@@ -73,7 +73,7 @@ test("nodes are excluded from the clients by address and by MAC", (t) => {
   })
   const nodes = new Map([["alpha", node("alpha", { internalIPs: [ip("192.0.2.11")] })]])
   const bravo = { name: "bravo", address: "192.0.2.12", port: 7946, state: "alive" } as const
-  const members = new Map([["bravo", { ...bravo, mark: { version: 2, macs: [macOf(12)] } }]])
+  const members = new Map([["bravo", { ...bravo, nodeMeta: { version: 2, macs: [macOf(12)] } }]])
   const requesters = [
     requester("192.0.2.51", 51, 9_000),
     requester("192.0.2.50", 50, 2_000),

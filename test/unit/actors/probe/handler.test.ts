@@ -2,7 +2,7 @@ import test from "ava"
 import type { ProbeReply } from "../../../../actors/probe/messages.ts"
 import { ProbeEndpoint } from "../../../../daemon/probe.ts"
 
-const observations = { service: "default/web", node: "node-1", atMs: 0, tookMs: 1, answers: {} }
+const observations = { service: "default/web", node: "node-1", atMs: 0, durationMs: 1, answers: {} }
 
 function setUp(answer: ProbeReply | undefined = { kind: "observed", observations }) {
   const calls: unknown[] = []
@@ -32,25 +32,25 @@ const bound = (it: ProbeEndpoint) => ({ handler: it.handler, metrics: it.metrics
 
 test("a request names a Service and probes; an invalid one gets a helpful error", async (t) => {
   const { post, calls } = setUp()
-  t.is(await post("service=default/web&ask=endpoints,returnPath"), `200 ${JSON.stringify(observations)}`)
+  t.is(await post("service=default/web&probes=endpoints,returnPath"), `200 ${JSON.stringify(observations)}`)
   t.deepEqual(calls, [["default/web", ["endpoints", "returnPath"], {}]])
-  t.is(await post("service=192.0.2.1&ask=endpoints"), "400 service must be NAMESPACE/NAME")
-  t.regex(await post("service=default/web&ask=192.0.2.1:22"), /^400 Unknown probe "192.0.2.1:22"\. Available: int/)
-  t.is(await post("service=default/web&ask=endpoints", "GET"), "405 use POST")
+  t.is(await post("service=192.0.2.1&probes=endpoints"), "400 service must be NAMESPACE/NAME")
+  t.regex(await post("service=default/web&probes=192.0.2.1:22"), /^400 Unknown probe "192.0.2.1:22"\. Available: int/)
+  t.is(await post("service=default/web&probes=endpoints", "GET"), "405 use POST")
   t.is(calls.length, 1)
   t.is(
-    await setUp({ kind: "unknown-service" }).post("service=a/b&ask=ingress"),
+    await setUp({ kind: "unknown-service" }).post("service=a/b&probes=ingress"),
     "404 this speaker announces no Service a/b",
   )
 })
 
 test("ten requests a second are answered; the others are rejected and counted", async (t) => {
   const { post, later, counts, calls } = setUp()
-  for (let i = 0; i < 12; i++) await post("service=default/web&ask=endpoints")
+  for (let i = 0; i < 12; i++) await post("service=default/web&probes=endpoints")
   t.is(calls.length, 10)
-  t.regex(await post("service=default/web&ask=endpoints"), /^429 this speaker accepts 10 probe requests a second/)
+  t.regex(await post("service=default/web&probes=endpoints"), /^429 this speaker accepts 10 probe requests a second/)
   later(1_000)
-  t.regex(await post("service=default/web&ask=endpoints"), /^200/)
+  t.regex(await post("service=default/web&probes=endpoints"), /^200/)
   t.deepEqual(counts(), [
     [["answered"], 11],
     [["too-many"], 3],

@@ -54,7 +54,7 @@ test.serial("a new session sends its routes and End-of-RIB, then incremental upd
   await until("change", () => fake.routes().join() === "10.0.0.2/32,10.0.0.3/32")
   await until("report", () => speaker.session("a")?.prefixesSent === 2 && speaker.session("a")?.updatesSent === 4)
   const report = speaker.session("a")
-  t.deepEqual([report?.state, report?.prefixesWanted, report?.port], ["established", 2, fake.port])
+  t.deepEqual([report?.state, report?.prefixesDesired, report?.port], ["established", 2, fake.port])
   const up = speaker.lines.find(({ message }) => message === "BGP session established")
   t.is(up?.level, "info")
   t.like(up?.fields, { event: "sessionUp", peer: "127.0.0.1", localASN: 64512, peerASN: 64513 })
@@ -82,7 +82,7 @@ test.serial(
     await until("sent", () => fake.routes().length === 2 && speaker.session("a")?.prefixesSent === 2)
     const report = speaker.session("a")
     t.deepEqual(
-      [report?.ups, report?.downs, report?.agreed?.holdSeconds, report?.agreed?.keepaliveSeconds],
+      [report?.ups, report?.downs, report?.negotiated?.holdSeconds, report?.negotiated?.keepaliveSeconds],
       [1, 0, 30, 10],
     )
     t.deepEqual(
@@ -392,7 +392,7 @@ test.serial("routes that cannot be advertised are logged once, and the others ar
     error: "no global IPv6 address on the interface for the next hop",
   })
   await until("report", () => speaker.session("a")?.prefixesSent === 2)
-  t.is(speaker.session("a")?.prefixesWanted, 3)
+  t.is(speaker.session("a")?.prefixesDesired, 3)
   await speaker.system.stop()
   fake.close()
 })
@@ -509,7 +509,7 @@ test.serial(
     await until("report", () => speaker.session("a")?.messages?.received.routeRefreshes === 2)
     const report = speaker.session("a")
     t.deepEqual([report?.prefixesSent, report?.messages?.sent.routeRefreshes], [2_000, 2])
-    t.like(report?.agreed, {
+    t.like(report?.negotiated, {
       families: ["ipv4"],
       routeRefresh: "enhanced",
       extendedMessage: false,
@@ -528,7 +528,7 @@ test.serial("extended messages (RFC 8654) carry 10,000 routes in one UPDATE if b
   )
   await until("routes", () => fake.routes().length === 10_000)
   await until("report", () => speaker.session("a")?.updatesSent === 2)
-  t.true(speaker.session("a")?.agreed?.extendedMessage)
+  t.true(speaker.session("a")?.negotiated?.extendedMessage)
   t.like(speaker.session("a")?.messages?.sent, { opens: 1, updates: 2, notifications: 0 })
   await speaker.system.stop()
   fake.close()
@@ -552,7 +552,7 @@ test.serial("a session over IPv6 carries IPv6 routes", async (t) => {
   const first = fake.connections[0]?.messages.find(({ kind }) => kind === "update")
   t.like(first, { kind: "update", nlri: [], attributes: { mpReach: { family: "ipv6", nextHop: "::1" } } })
   await until("report", () => speaker.session("a")?.prefixesSent === 2)
-  t.is(speaker.session("a")?.prefixesWanted, 2, "the other family is none of its business")
+  t.is(speaker.session("a")?.prefixesDesired, 2, "the other family is none of its business")
   speaker.want(peer("a", fake, routes.slice(0, 1), { address: "::1", routerId: "192.0.2.7" }))
   await until("withdrawn", () => fake.routes().join() === "2001:db8::1/128")
   await speaker.system.stop()
@@ -568,7 +568,7 @@ test.serial(
     const a = peer("a", fake, [route("10.0.0.1/32")], { gracefulRestart: { seconds: 120 } })
     speaker.want(a)
     await until("routes", () => fake.routes().length === 1)
-    t.true((await speaker.reached("a", "established")).agreed?.gracefulRestart)
+    t.true((await speaker.reached("a", "established")).negotiated?.gracefulRestart)
     fake.connections[0]?.socket.destroy()
     await until("again", () => fake.connections.length === 2 && fake.routes().length === 1)
     t.true(await speaker.system.kill("/speaker/bgp/a"))

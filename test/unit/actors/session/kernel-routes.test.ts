@@ -119,7 +119,7 @@ class FakeKernel implements RoutingPort {
   readonly rules = new Map<string, KernelRule>()
   refuses: (change: RoutingChange) => string | undefined = () => undefined
 
-  ours() {
+  listOwned() {
     return { ok: true, value: { routes: [...this.routes.values()], rules: [...this.rules.values()] } } as const
   }
   apply(changes: readonly RoutingChange[]) {

@@ -173,7 +173,7 @@ for (const { title, answer, settings, expectedError, established } of misbehavio
       await speaker.reached("bad", "established")
       const { error } = speaker.lines.find(({ message }) => message === "failed to send BGP update")?.fields ?? {}
       t.is(error, "the peer does not support IPv4 unicast")
-      t.deepEqual(speaker.session("bad")?.agreed?.families, [])
+      t.deepEqual(speaker.session("bad")?.negotiated?.families, [])
     } else {
       const logged = speaker.lines.filter(({ level }) => level === "error" || level === "warn")
       t.true(

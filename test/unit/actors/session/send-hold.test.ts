@@ -24,7 +24,7 @@ async function withFullBuffer(t: ExecutionContext) {
     {
       events: (events) => seen.events.push(...events),
       drained: () => (seen.drained = true),
-      gone: () => (seen.gone = true),
+      onClosed: () => (seen.gone = true),
     },
   )
   const [peer] = (await once(server, "connection")) as [net.Socket]

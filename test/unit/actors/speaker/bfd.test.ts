@@ -61,7 +61,7 @@ const unnumbered = (address: string): SessionReport => ({
   peerASN: 64501,
   state: "established",
   sinceMs: 0,
-  prefixesWanted: 0,
+  prefixesDesired: 0,
   prefixesSent: 0,
   updatesSent: 0,
   messages: { sent: noMessages, received: noMessages },
@@ -140,7 +140,7 @@ test("a missing profile keeps the previous configuration and marks it stale", as
   await it.change((cluster) => cluster.configure({ ...configured, bfdProfiles: [] }))
   const { configuration } = await it.status()
   t.true(configuration.stale)
-  t.deepEqual(configuration.faults, [
+  t.deepEqual(configuration.errors, [
     "BGPPeer far, bfdProfile: peer far referencing non existing bfd profile fast",
     "BGPPeer near, bfdProfile: peer near referencing non existing bfd profile fast",
   ])

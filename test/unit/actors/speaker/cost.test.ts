@@ -14,7 +14,7 @@ import {
 
 async function started(services: number, nodes: number): Promise<Speaker> {
   const it = await speaker({
-    wire: fastFailover,
+    livenessConfig: fastFailover,
     before(cluster) {
       for (const name of nodeNames(nodes)) cluster.putNode(node(name))
       cluster.configure(dualStack)

@@ -21,7 +21,11 @@ const hashOrder = (address: string) => rankCandidates(names, ip(address), () => 
 async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi) => void) {
   const speakers = new Map<string, Speaker>()
   for (const nodeName of names) {
-    const it = await speaker({ nodeName, wire: fastFailover, before: (cluster) => cluster.configure(dualStack) })
+    const it = await speaker({
+      nodeName,
+      livenessConfig: fastFailover,
+      before: (cluster) => cluster.configure(dualStack),
+    })
     await it.change(before)
     await it.members(...names.map((name) => troupeMember(name)), ...(kind === "mixed" ? [member("metallb")] : []))
     speakers.set(nodeName, it)

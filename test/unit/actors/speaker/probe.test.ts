@@ -7,7 +7,7 @@ import { type Speaker, speaker } from "../../../support/speaker/harness.ts"
 const requestProbe = ({ system, root }: Speaker, key: string): Promise<unknown> =>
   system.ask<ProbeCommand, ProbeReply>(
     root,
-    (replyTo) => ({ kind: "ask", service: key, probeNames: ["ingress"], replyTo }),
+    (replyTo) => ({ kind: "run-probes", service: key, probeNames: ["ingress"], replyTo }),
     10_000,
   )
 

@@ -313,7 +313,7 @@ test("an invalid configuration changes nothing and is reported as stale", async 
   t.is(it.logged("failed to parse the configuration").length, 1)
   const { configuration } = await it.status()
   t.like(configuration, { loaded: true, stale: true })
-  t.regex(configuration.faults[0] ?? "", /IPAddressPool first/)
+  t.regex(configuration.errors[0] ?? "", /IPAddressPool first/)
   t.like(await it.metrics(), { configurationStale: true, configurationLoaded: true, updateErrors: 0 })
 
   await it.change((cluster) => put(cluster, "new", "192.0.2.20"))

@@ -17,13 +17,13 @@ async function split(it: Speaker, ...ips: readonly string[]): Promise<void> {
       atMs: 0,
       interface: "eth0",
       mac: "02:00:00:00:00:0c",
-      event: { what: "split-brain", ip: ip(address), node: "bravo", mac: "02:00:00:00:00:0b" },
+      event: { kind: "split-brain", ip: ip(address), node: "bravo", mac: "02:00:00:00:00:0b" },
     })
   await it.quiet()
 }
 
 async function started(ips: readonly string[]): Promise<Speaker> {
-  const it = await speaker({ wire })
+  const it = await speaker({ livenessConfig: wire })
   await it.change((cluster) => {
     for (const [i, address] of ips.entries()) put(cluster, `web-${i}`, address)
   })
@@ -53,7 +53,7 @@ test("a split brain is reported at once, repeatedly while it lasts, and once whe
 
 test("a report is limited in Services, and the omitted count is logged once", async (t) => {
   const addresses = Array.from({ length: maxServiceFindings + 50 }, (_, i) => `192.0.${2 + (i >> 8)}.${i & 255}`)
-  const it = await speaker({ wire })
+  const it = await speaker({ livenessConfig: wire })
   await it.change((cluster) => {
     const [pool] = cluster.configuration.pools
     if (pool !== undefined)
@@ -75,7 +75,7 @@ test("a report is limited in Services, and the omitted count is logged once", as
 test("a split brain lasts while this node yields the address, also across an announcer restart", async (t) => {
   const it = await started(["192.0.2.10", "192.0.2.11"])
   const yielded = { ...noCounts, taken: [], yielded: ["192.0.2.10"] }
-  await it.layer2Report({ wire: yielded })
+  await it.layer2Report({ liveness: yielded })
   await split(it, "192.0.2.10", "192.0.2.11")
   await it.pass(120_000)
   t.deepEqual(reported(it), ["default/web-0"])
@@ -85,12 +85,12 @@ test("a split brain lasts while this node yields the address, also across an ann
   it.cluster.changeService("default/web-0", { conditions: { [splitBrain.type]: condition } })
   await it.kill("/speaker/announcer")
   await it.members(member("alpha", "dead"), member("bravo", "dead"), member("charlie"))
-  await it.layer2Report({ wire: yielded })
+  await it.layer2Report({ liveness: yielded })
   const before = reports(it).length
   await it.pass(120_000)
   t.true(reports(it).length > before)
   t.is(reports(it).at(-1)?.findings[0]?.message, message)
-  await it.layer2Report({ wire: { ...yielded, yielded: [] } })
+  await it.layer2Report({ liveness: { ...yielded, yielded: [] } })
   await it.pass(60_000)
   t.deepEqual(reported(it), [])
 })

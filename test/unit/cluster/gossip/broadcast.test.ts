@@ -10,7 +10,7 @@ const waiting = (key: string, length: number, transmits: number, order: number):
   bytes: new Uint8Array(length).fill(order),
   transmits,
   order,
-  farewell: false,
+  isLeave: false,
   accuses: false,
 })
 const orders = (messages: readonly Uint8Array[]) => messages.map((bytes) => bytes[0])
@@ -259,7 +259,7 @@ test("the member table is limited according to the expected number of peers", (t
   const nodes = Array.from({ length: 8200 }, (_, i) => ({ ...tableEntry("b"), name: `n${i}` }))
   harness.request({ kind: "push-pull", join: false, nodes, userState: new Uint8Array() })
   t.is(harness.state.nodes.size, 8192)
-  t.is(harness.of("refused").filter(({ what }) => what === "table-full").length, 9)
+  t.is(harness.of("refused").filter(({ reason }) => reason === "table-full").length, 9)
 })
 
 test("a name that is too long for a node is dropped, even if it fits a packet", (t) => {
@@ -276,7 +276,7 @@ test("a name that is too long for a node is dropped, even if it fits a packet", 
     if (!decoded.ok) return t.fail(decoded.error.kind)
     harness.put({ kind: "packet", messages: decoded.value.messages, from: peer("c") })
     t.deepEqual(
-      harness.of("refused").map(({ what }) => what),
+      harness.of("refused").map(({ reason }) => reason),
       ["name-too-long"],
     )
   }

@@ -162,7 +162,7 @@ test("joining is retried until the peers are up", async (t) => {
   t.like(failed()[0], { level: "error", fields: { op: "memberDiscovery", joined: 0, expected: 1 } })
   const late = await node({ ...base, name: "late", bindPort: port })
   await together([a, late])
-  t.deepEqual((await counters(a)).faults, { "bad-peer": 1 })
+  t.deepEqual((await counters(a)).errors, { "bad-peer": 1 })
 })
 
 test("garbage is counted, and logged once", async (t) => {
@@ -177,7 +177,7 @@ test("garbage is counted, and logged once", async (t) => {
   let received = 0
   while (received < 50) ({ packetsReceived: received } = await counters(a))
   socket.close()
-  t.deepEqual((await counters(a)).faults, { "packet-no-key-fits": 50 })
+  t.deepEqual((await counters(a)).errors, { "packet-no-key-fits": 50 })
   t.is(lines.filter(({ message }) => message.startsWith("packet-no-key-fits")).length, 1)
 })
 
@@ -202,9 +202,9 @@ test("an idle, invalid or truncated stream is closed and leaves no state", async
   t.deepEqual([silent, half], ["", ""])
   t.deepEqual([errorType, label], ["", ""])
   for (const answer of [encrypted, nothing]) t.true((answer ?? "").length > 20, "the reason is given")
-  const { faults, streamsAccepted } = await counters(a)
+  const { errors, streamsAccepted } = await counters(a)
   t.is(streamsAccepted, 6)
-  t.like(faults, { "stream-wrong-label": 1, "stream-encrypted-unexpectedly": 1, "stream-inflates-to-nothing": 1 })
+  t.like(errors, { "stream-wrong-label": 1, "stream-encrypted-unexpectedly": 1, "stream-inflates-to-nothing": 1 })
 })
 
 test("an invalid configuration is rejected by field and rule, without exposing a secret", (t) => {

@@ -4,7 +4,7 @@ import type { PushPullNode } from "../../../../protocols/memberlist/message.ts"
 import { at, aliveAt, Harness, tableEntry } from "./harness.ts"
 
 const highest = 0xffff_ffff
-const refusals = (harness: Harness): string[] => harness.of("refused").map(({ what }) => what)
+const refusals = (harness: Harness): string[] => harness.of("refused").map(({ reason }) => reason)
 const endpoint = (name: string) => {
   const [address = "", port] = at(name).split(":")
   return { address, port: Number(port) }

@@ -155,7 +155,7 @@ for (const transition of vectors.stateMachine.transitions) {
       t.is(entry(end, "x"), null)
       t.like(
         effects.find((effect) => effect.kind === "refused"),
-        { what: "bad-versions" },
+        { reason: "bad-versions" },
       )
       return
     }
@@ -178,7 +178,7 @@ for (const { id, ok, remote } of vectors.stateMachine.protocolCheck) {
       message: { kind: "push-pull", join: true, nodes: [unknownNode], userState: new Uint8Array() },
     }
     const [, effects] = step(state, table, 0, fixedRandom(7))
-    const refused = effects.some((effect) => effect.kind === "refused" && effect.what === "incompatible-versions")
+    const refused = effects.some((effect) => effect.kind === "refused" && effect.reason === "incompatible-versions")
     t.is(!refused, ok)
     const answer = effects.find((effect) => effect.kind === "answer")
     t.is(

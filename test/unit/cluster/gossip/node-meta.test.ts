@@ -51,7 +51,7 @@ const examples: readonly (readonly [string, NodeMeta])[] = [
     },
   ],
   ["drained", { version: 2, macs: [mac], drained: true }],
-  ["drained, and it does not listen", { version: 2, macs: [], drained: true, deaf: true, claims: [] }],
+  ["drained, and it does not listen", { version: 2, macs: [], drained: true, isLivenessOff: true, claims: [] }],
   ["empty claims, which differ from absent ones", { version: 2, macs: [], claims: [] }],
 ]
 

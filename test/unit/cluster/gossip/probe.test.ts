@@ -289,7 +289,7 @@ test("a ping for this node or without a name is acked to its reply address, or e
 test("a ping for another node is ignored", (t) => {
   const harness = new Harness().receive({ kind: "ping", node: "other", seqNo: 5, ...noSource })
   t.deepEqual(harness.sent(), [])
-  t.like(harness.of("refused")[0], { what: "not-for-me" })
+  t.like(harness.of("refused")[0], { reason: "not-for-me" })
 })
 
 const indirectPing = (nack: boolean, port = 7946) =>
@@ -326,5 +326,5 @@ test("relayed pings have a limit", (t) => {
   const harness = new Harness().with("b")
   for (let i = 0; i < 1030; i++) harness.receive(indirectPing(false))
   t.is(harness.state.relays.size, 1024)
-  t.like(harness.of("refused")[0], { what: "relays-full" })
+  t.like(harness.of("refused")[0], { reason: "relays-full" })
 })

@@ -161,7 +161,7 @@ export class Ring {
     const wire = encodePacket(effect.payload, { label: new Uint8Array(), compress: true, checksum: effect.checksum })
     this.#at(this.#delayMs(), to, () => {
       const packet = decodePacket(wire, { label: new Uint8Array(), keys: [] })
-      if (!packet.ok || packet.value.faults.length > 0) throw new Error("an own packet does not decode")
+      if (!packet.ok || packet.value.errors.length > 0) throw new Error("an own packet does not decode")
       this.#feed(to, { kind: "packet", messages: packet.value.messages, from: station.endpoint })
     })
   }

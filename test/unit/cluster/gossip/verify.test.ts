@@ -58,7 +58,7 @@ function ring(seed: number, names: readonly string[]) {
         context.spawn({
           id: "gossip",
           actor: gossipActor,
-          config: { name, bindAddress: address, bindPort: 7946, profile: "lan", mark: { version: 1, macs: [] } },
+          config: { name, bindAddress: address, bindPort: 7946, profile: "lan", nodeMeta: { version: 1, macs: [] } },
           started: (gossip) => ({ kind: "started", gossip }),
         })
         return null
@@ -86,9 +86,9 @@ function ring(seed: number, names: readonly string[]) {
 test("node meta and its changes reach all members", async (t) => {
   const { sim, at } = ring(1, ["a", "b", "c"])
   await sim.runUntil(() => at("c").members.length === 3, { withinMs: 10_000 })
-  t.deepEqual(at("c").members[0]?.mark, { version: 1, macs: [] })
-  at("a").send({ kind: "mark", mark: { version: 1, macs: [mac] } })
-  await sim.runUntil(() => ["a", "b", "c"].every((name) => at(name).members[0]?.mark?.macs[0] === mac), {
+  t.deepEqual(at("c").members[0]?.nodeMeta, { version: 1, macs: [] })
+  at("a").send({ kind: "node-meta", nodeMeta: { version: 1, macs: [mac] } })
+  await sim.runUntil(() => ["a", "b", "c"].every((name) => at(name).members[0]?.nodeMeta?.macs[0] === mac), {
     withinMs: 2000,
   })
   t.true(at("c").members.every(({ state }) => state === "alive"))
@@ -96,10 +96,10 @@ test("node meta and its changes reach all members", async (t) => {
 
 test("a push/pull delivers missed updates immediately", async (t) => {
   const { sim, at } = ring(4, ["a", "b", "c"])
-  const know = (name: string) => at(name).members[0]?.mark?.macs[0] === mac
+  const know = (name: string) => at(name).members[0]?.nodeMeta?.macs[0] === mac
   await sim.runUntil(() => ["a", "b", "c"].every((name) => at(name).members.length === 3), { withinMs: 10_000 })
   sim.network.partition("c")
-  at("a").send({ kind: "mark", mark: { version: 1, macs: [mac] } })
+  at("a").send({ kind: "node-meta", nodeMeta: { version: 1, macs: [mac] } })
   await sim.runFor(1500)
   sim.network.heal()
   await sim.runFor(500)
@@ -113,11 +113,11 @@ test("a push/pull delivers missed updates immediately", async (t) => {
 
 test("updates missed during a partition arrive as soon as it ends", async (t) => {
   const { sim, at } = ring(5, ["a", "b", "c"])
-  const know = (name: string) => at(name).members[0]?.mark?.macs[0] === mac
+  const know = (name: string) => at(name).members[0]?.nodeMeta?.macs[0] === mac
   const isDead = () => at("a").members.some(({ name, state }) => name === "c" && state === "dead")
   await sim.runUntil(() => ["a", "b", "c"].every((name) => at(name).members.length === 3), { withinMs: 10_000 })
   sim.network.partition("c")
-  at("a").send({ kind: "mark", mark: { version: 1, macs: [mac] } })
+  at("a").send({ kind: "node-meta", nodeMeta: { version: 1, macs: [mac] } })
   await sim.runUntil(isDead, { withinMs: 30_000 })
   t.false(know("c"))
   sim.network.heal()

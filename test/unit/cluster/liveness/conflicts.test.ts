@@ -53,7 +53,7 @@ for (const state of ["alive", "left"] as const)
 test("a MAC that belongs to no member is a conflict", (t) => {
   const { host, claim } = start({ members: [{ ...member, macs: [] }] })
   claim(200)
-  t.like(host.events, [{ what: "conflict", mac }])
+  t.like(host.events, [{ kind: "conflict", mac }])
 })
 
 test("neither a reply nor an announcement keeps a dead member alive", (t) => {

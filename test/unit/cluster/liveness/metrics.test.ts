@@ -15,7 +15,7 @@ const counts = {
 const metrics: SpeakerMetrics = {
   node: "alpha",
   announced: [],
-  handOvers: { heard: 8, unheard: 9 },
+  handOvers: { confirmed: 8, timeout: 9 },
   layer2: { requestsReceived: {}, responsesSent: {}, gratuitousSent: {} },
   sessions: [],
   bfd: [],
@@ -25,8 +25,8 @@ const metrics: SpeakerMetrics = {
   configurationStale: false,
 }
 const handOvers = [
-  'troupe_layer2_handovers_total{outcome="heard"} 8',
-  'troupe_layer2_handovers_total{outcome="unheard"} 9',
+  'troupe_layer2_handovers_total{outcome="confirmed"} 8',
+  'troupe_layer2_handovers_total{outcome="timeout"} 9',
 ]
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
   const text = await scrape((to) => speakerMetrics(to, of))
@@ -36,7 +36,7 @@ const lines = async (of: SpeakerMetrics): Promise<string[]> => {
 test("liveness events are counted, and take-overs by reason", async (t) => {
   const takeovers = { "process-dead": 2, "node-gone": 1 }
   const wire = { counts: { ...counts, takeovers }, taken: ["192.0.2.10"], yielded: [] }
-  t.deepEqual(await lines({ ...metrics, layer2: { ...metrics.layer2, wire } }), [
+  t.deepEqual(await lines({ ...metrics, layer2: { ...metrics.layer2, liveness: wire } }), [
     ...handOvers,
     'troupe_layer2_takeovers_total{reason="process-dead"} 2',
     'troupe_layer2_takeovers_total{reason="node-gone"} 1',
@@ -57,8 +57,10 @@ test("without liveness, only hand-overs are counted", async (t) => {
 })
 
 test("the metrics show whether and why this node is drained", async (t) => {
-  const draining = async (fault?: SpeakerMetrics["fault"]) => {
-    const text = await scrape((to) => speakerMetrics(to, fault === undefined ? metrics : { ...metrics, fault }))
+  const draining = async (fault?: SpeakerMetrics["ineligibleReason"]) => {
+    const text = await scrape((to) =>
+      speakerMetrics(to, fault === undefined ? metrics : { ...metrics, ineligibleReason: fault }),
+    )
     return text.split("\n").filter((line) => line.startsWith("troupe_draining{") && line.endsWith(" 1"))
   }
   t.deepEqual(await draining(), [])

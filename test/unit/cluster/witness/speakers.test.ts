@@ -134,7 +134,7 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
   let nowMs = 0
   const memory = new MemoryWitness(() => nowMs)
   const wire = { liveness: false, conflictPolicy: "defend" } as const
-  const it = await speaker({ wire, witness: { store: memory.store(), onSplit: "settle" } })
+  const it = await speaker({ livenessConfig: wire, witness: { store: memory.store(), onSplit: "settle" } })
   const pass = async (ms: number) => {
     for (let left = ms; left > 0; left -= 500) {
       nowMs += 500
@@ -151,7 +151,7 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
   const store = memory.store()
   const renew = async (epoch?: number) =>
     store.exchange({ node: "bravo", macs: ["02:00:00:00:00:0b"], ttlMs: 5000 }, [
-      { ip: web, what: omitUndefined({ kind: "claim", epoch }) },
+      { ip: web, operation: omitUndefined({ kind: "claim", epoch }) },
     ])
   await renew()
   const both = async (seconds: number) => {

@@ -9,7 +9,7 @@ const web = ip("192.0.2.10")
 const db = ip("192.0.2.11")
 const nothing: ClaimState = { claims: [], sinceMs: new Map(), dueMs: Number.POSITIVE_INFINITY }
 const held = (...of: readonly (readonly [Ip, Partial<HeldAddress>])[]): ReadonlyMap<Ip, HeldAddress> =>
-  new Map(of.map(([address, over]) => [address, { usual: true, taken: false, ...over }]))
+  new Map(of.map(([address, over]) => [address, { isDefaultLeader: true, isTakenOver: false, ...over }]))
 const none = () => undefined
 const claim = (address: Ip, epoch: number) => ({ address: addressTag(address), epoch })
 
@@ -26,7 +26,7 @@ test("an address is claimed after two seconds of answering", (t) => {
 
 test("an address that was taken over is claimed at once, with a higher epoch", (t) => {
   const epochs = new Map([[addressTag(web), 7]])
-  const now = nextClaims(nothing, held([web, { taken: true }], [db, {}]), (address) => epochs.get(address), 0)
+  const now = nextClaims(nothing, held([web, { isTakenOver: true }], [db, {}]), (address) => epochs.get(address), 0)
   t.deepEqual([now.claims, now.dueMs], [[claim(web, 8)], 2000])
 })
 
@@ -40,7 +40,7 @@ test("claims that differ from the hash order come first", (t) => {
   const addresses = Array.from({ length: 20 }, (_, i) => ip(`192.0.2.${i}`))
   const now = nextClaims(
     nothing,
-    held(...addresses.map((address, i) => [address, { usual: i % 2 === 0, taken: true }] as const)),
+    held(...addresses.map((address, i) => [address, { isDefaultLeader: i % 2 === 0, isTakenOver: true }] as const)),
     none,
     0,
   )
@@ -52,12 +52,12 @@ test("claims that differ from the hash order come first", (t) => {
 test("later claims do not displace an existing one", (t) => {
   const addresses = Array.from({ length: 20 }, (_, i) => ip(`192.0.2.${i}`))
   const taken = (from: readonly Ip[]) =>
-    held(...from.map((address) => [address, { usual: false, taken: true }] as const))
+    held(...from.map((address) => [address, { isDefaultLeader: false, isTakenOver: true }] as const))
   const first = nextClaims(nothing, taken(addresses.slice(10)), none, 0)
   const then = nextClaims(first, taken(addresses), none, 0)
   t.deepEqual(then.claims.slice(0, 10), first.claims)
 })
 
 test("the epoch is capped at 16 bits", (t) => {
-  t.deepEqual(nextClaims(nothing, held([web, { taken: true }]), () => 65_535, 0).claims, [claim(web, 65_535)])
+  t.deepEqual(nextClaims(nothing, held([web, { isTakenOver: true }]), () => 65_535, 0).claims, [claim(web, 65_535)])
 })

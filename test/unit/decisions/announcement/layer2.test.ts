@@ -143,25 +143,25 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
     "network unavailable",
     { around: { nodes: nodesWith("charlie", { networkUnavailable: true }) } },
     withheld("notOwner"),
-    "node-dropped",
+    "candidate-excluded",
   ],
   [
     "network unavailable at the leader: the next takes over",
     { around: { nodeName: "bravo", nodes: nodesWith("charlie", { networkUnavailable: true }) } },
     everywhere,
-    "node-dropped",
+    "candidate-excluded",
   ],
   [
     "exclude label, empty",
     { around: { nodes: nodesWith("charlie", { labels: { [exclude]: "" } }) } },
     withheld("notOwner"),
-    "node-dropped",
+    "candidate-excluded",
   ],
   [
     "exclude label, false",
     { around: { nodes: nodesWith("charlie", { labels: { [exclude]: "false" } }) } },
     withheld("notOwner"),
-    "node-dropped",
+    "candidate-excluded",
   ],
   [
     "exclude label, configured to be ignored",
@@ -175,13 +175,13 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
       around: { nodes: nodesWith("charlie", taint("node.kubernetes.io/out-of-service", "nodeshutdown", "NoExecute")) },
     },
     withheld("nodeOutOfService"),
-    "node-dropped",
+    "candidate-excluded",
   ],
   [
     "drained by taint",
     { around: { nodes: nodesWith("charlie", taint("troupe.dev/drain")) } },
     withheld("nodeDrained"),
-    "node-dropped",
+    "candidate-excluded",
   ],
   [
     "drained by taint: the next takes over",
@@ -195,7 +195,7 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
     everywhere,
     "election",
   ],
-  ["drained by command", { around: { drained: new Set(["charlie"]) } }, withheld("nodeDrained"), "node-dropped"],
+  ["drained by command", { around: { drained: new Set(["charlie"]) } }, withheld("nodeDrained"), "candidate-excluded"],
   [
     "drained without another candidate: no node announces",
     { around: { drained: new Set(["charlie"]), speakers: new Set(["charlie"]) } },
@@ -205,19 +205,19 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
   ["its speaker is stopping", { around: { leaving: true } }, withheld("speakerStopping"), "election"],
   [
     "drained, and MetalLB's speaker is next: a speaker that supports drains takes over",
-    { around: { nodeName: "alpha", drained: new Set(["charlie"]), unaware: new Set(["bravo"]) } },
+    { around: { nodeName: "alpha", drained: new Set(["charlie"]), withoutDrainSupport: new Set(["bravo"]) } },
     everywhere,
     "election",
   ],
   [
     "drained, and only MetalLB's speakers could take over: it goes on",
-    { around: { drained: new Set(["charlie"]), unaware: new Set(["alpha", "bravo"]) } },
+    { around: { drained: new Set(["charlie"]), withoutDrainSupport: new Set(["alpha", "bravo"]) } },
     everywhere,
     "drain-waits",
   ],
   [
     "drained without leading: MetalLB's speaker leads as before",
-    { around: { nodeName: "alpha", drained: new Set(["bravo"]), unaware: new Set(["charlie"]) } },
+    { around: { nodeName: "alpha", drained: new Set(["bravo"]), withoutDrainSupport: new Set(["charlie"]) } },
     withheld("notOwner"),
     "election",
   ],
@@ -226,7 +226,7 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
     {
       around: {
         nodes: nodesWith("charlie", taint("node.kubernetes.io/out-of-service")),
-        unaware: new Set(["alpha", "bravo"]),
+        withoutDrainSupport: new Set(["alpha", "bravo"]),
       },
     },
     withheld("nodeOutOfService"),
@@ -248,7 +248,7 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
     "Local: only nodes with an endpoint",
     { service: { externalTrafficPolicy: "Local" } },
     withheld("notOwner"),
-    "node-dropped",
+    "candidate-excluded",
   ],
   [
     "Local: the leader among the nodes with an endpoint",
@@ -350,9 +350,9 @@ test("the reasons name every node that was considered", (t) => {
     },
   })
   t.deepEqual(verdict.reasons.slice(0, 3), [
-    { rule: "node-dropped", node: "alpha", why: "network-unavailable" },
-    { rule: "node-dropped", node: "bravo", why: "not-a-member" },
-    { rule: "node-dropped", node: "delta", why: "not-a-member" },
+    { rule: "candidate-excluded", node: "alpha", reason: "network-unavailable" },
+    { rule: "candidate-excluded", node: "bravo", reason: "not-a-member" },
+    { rule: "candidate-excluded", node: "delta", reason: "not-a-member" },
   ])
 })
 

@@ -195,7 +195,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
   ],
   [
     "off: a foreign speaker",
-    { advertisements: [withPolicies("spread", "subnet-aware")], facts: { kind: "off", why: "bravo is not ours" } },
+    { advertisements: [withPolicies("spread", "subnet-aware")], facts: { kind: "off", reason: "bravo is not ours" } },
     ["charlie", "bravo", "alpha"],
     "election policy spread, subnet-aware is off: bravo is not ours",
   ],
@@ -239,7 +239,7 @@ function standing(
     snapshot: snapshot(pool({ l2Advertisements: advertisements })),
     nodes: new Map(["alpha", "bravo", "charlie"].map((name) => [name, node(name)])),
     speakers: new Set(speakers),
-    standings: true,
+    hasFailoverRanks: true,
     election,
     ...around,
   })
@@ -253,8 +253,8 @@ test("the fail-over order is the election order", (t) => {
   const claimed = on({ alpha: claims(2), bravo: claims(1) })
   t.deepEqual(standing(claimed, all, "charlie")?.ahead, ["alpha", "bravo"])
   t.deepEqual(standing(claimed, all, "bravo")?.ahead, ["alpha"])
-  t.like(standing(claimed, all, "alpha"), { ahead: [], sticky: { usual: false } })
-  t.like(standing(on({}), all, "charlie"), { ahead: [], sticky: { usual: true } })
+  t.like(standing(claimed, all, "alpha"), { ahead: [], sticky: { isDefaultLeader: false } })
+  t.like(standing(on({}), all, "charlie"), { ahead: [], sticky: { isDefaultLeader: true } })
 })
 
 test("a member that is dead in gossip outranks a claim that it cannot have seen", (t) => {
@@ -266,16 +266,16 @@ test("a member that is dead in gossip outranks a claim that it cannot have seen"
 test("the rank lists members that come first without gossip's metadata", (t) => {
   const all = ["alpha", "bravo", "charlie"]
   const claimed = on({ charlie: claims(1), alpha: claims(2) })
-  t.deepEqual(standing(claimed, all, "alpha")?.aheadIfGossipIsLate, ["charlie", "bravo"])
+  t.deepEqual(standing(claimed, all, "alpha")?.aheadWithStaleGossip, ["charlie", "bravo"])
   t.deepEqual(
-    standing(claimed, ["alpha", "bravo"], "alpha")?.aheadIfGossipIsLate,
+    standing(claimed, ["alpha", "bravo"], "alpha")?.aheadWithStaleGossip,
     ["bravo"],
     "the dead come first anyway",
   )
-  t.is(standing(claimed, all, "charlie")?.aheadIfGossipIsLate, undefined)
+  t.is(standing(claimed, all, "charlie")?.aheadWithStaleGossip, undefined)
   const drained = { drained: new Set(["charlie"]) }
-  t.like(standing(on({}), all, "bravo", drained), { ahead: [], aheadIfGossipIsLate: ["charlie"] })
-  t.is(standing(on({}), all, "bravo")?.aheadIfGossipIsLate, undefined)
+  t.like(standing(on({}), all, "bravo", drained), { ahead: [], aheadWithStaleGossip: ["charlie"] })
+  t.is(standing(on({}), all, "bravo")?.aheadWithStaleGossip, undefined)
 })
 
 test("a member that is dead in gossip is ranked by the full spread, then by the hash", (t) => {
@@ -284,7 +284,7 @@ test("a member that is dead in gossip is ranked by the full spread, then by the 
   t.deepEqual(seenBy("alpha", ["alpha"], "charlie", "alpha")?.ahead, ["charlie", "bravo"])
   t.deepEqual(seenBy("bravo", ["bravo"], "charlie", "bravo")?.ahead, ["charlie"])
   const both = ["alpha", "bravo"]
-  t.like(seenBy("alpha", both, "charlie", "alpha", "bravo"), { ahead: ["charlie"], aheadIfGossipIsLate: ["bravo"] })
+  t.like(seenBy("alpha", both, "charlie", "alpha", "bravo"), { ahead: ["charlie"], aheadWithStaleGossip: ["bravo"] })
   t.deepEqual(seenBy("bravo", both, "charlie", "alpha", "bravo")?.ahead, ["charlie", "alpha"])
-  t.is(seenBy("bravo", both, "charlie", "alpha", "bravo")?.aheadIfGossipIsLate, undefined)
+  t.is(seenBy("bravo", both, "charlie", "alpha", "bravo")?.aheadWithStaleGossip, undefined)
 })

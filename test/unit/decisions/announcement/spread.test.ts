@@ -8,12 +8,12 @@ import { ip } from "../../../support/announcer/facts.ts"
 const nodesUpTo = (count: number) => Array.from({ length: count }, (_, i) => `node-${String.fromCharCode(97 + i)}`)
 const addresses = (count: number, net = 0) =>
   Array.from({ length: count }, (_, i) => ip(`198.18.${net + (i >> 8)}.${i & 255}`))
-const entry = (address: Ip, fit: readonly string[], able = fit): SpreadEntry => ({ ip: address, fit, able })
+const entry = (address: Ip, fit: readonly string[], able = fit): SpreadEntry => ({ ip: address, fit, candidates: able })
 
 /** Returns the holder of each address, which is the first available node in its order. */
 const holders = (entries: readonly SpreadEntry[]): ReadonlyMap<Ip, string | undefined> => {
   const { orders } = distributeAddresses(entries)
-  return new Map(entries.map(({ ip, able }) => [ip, orders.get(ip)?.find((node) => able.includes(node))]))
+  return new Map(entries.map(({ ip, candidates }) => [ip, orders.get(ip)?.find((node) => candidates.includes(node))]))
 }
 const loads = (held: ReadonlyMap<Ip, string | undefined>, nodes: readonly string[]): readonly number[] =>
   nodes.map((node) => [...held.values()].filter((holder) => holder === node).length)

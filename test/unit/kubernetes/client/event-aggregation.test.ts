@@ -43,7 +43,7 @@ function setUp() {
       for (const { run } of due) run()
     },
     alone: (count: number, more: Partial<ServiceEvent> = {}, from = 0) =>
-      Array.from({ length: count }, (_, i) => it.alone(event(from + i, more))).filter(Boolean).length,
+      Array.from({ length: count }, (_, i) => it.shouldRecordSeparately(event(from + i, more))).filter(Boolean).length,
   }
 }
 
@@ -76,7 +76,7 @@ test("kinds have separate limits, and Events without a node are never aggregated
   t.is(alone(150, { reason: "takenOver" }), 100)
   t.is(alone(150, { gatherOn: "bravo" }), 100)
   const { gatherOn: _, ...single } = event(1)
-  t.true(Array.from({ length: 500 }, () => it.alone(single)).every(Boolean))
+  t.true(Array.from({ length: 500 }, () => it.shouldRecordSeparately(single)).every(Boolean))
 })
 
 test("a stopped aggregator records nothing", (t) => {

@@ -8,12 +8,12 @@ import {
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 
-const wrote: ReconcileResult = { kind: "done", wrote: true }
+const wrote: ReconcileResult = { kind: "done", hasWritten: true }
 
 function start(reconcile: ReconcilerOptions["reconcile"], workers = 2) {
   const log = memoryLog()
   const { time, turn, pass } = clock()
-  return { log, turn, pass, queue: startReconciler({ what: "things", workers, reconcile, log, time }) }
+  return { log, turn, pass, queue: startReconciler({ description: "things", workers, reconcile, log, time }) }
 }
 
 test("a key is reconciled once per burst, again if it is added meanwhile, and never concurrently", async (t) => {
@@ -42,7 +42,7 @@ test("a key is reconciled once per burst, again if it is added meanwhile, and ne
 })
 
 test("failures back off despite new events, and permanent ones for up to five minutes", async (t) => {
-  let answer: ReconcileResult = { kind: "failed", reason: "no", lasting: false }
+  let answer: ReconcileResult = { kind: "failed", reason: "no", isPermanent: false }
   let rounds = 0
   const { queue, pass, log } = start(async () => {
     rounds++
@@ -59,7 +59,7 @@ test("failures back off despite new events, and permanent ones for up to five mi
   // At 0, 0.25, 0.75, 1.75, 3.75, 7.75, 15.75, 31.75 s, then every half minute.
   t.is(await roundsWithin(32_000), 8)
   t.is(await roundsWithin(300_000), 10)
-  answer = { kind: "failed", reason: "never", lasting: true }
+  answer = { kind: "failed", reason: "never", isPermanent: true }
   await roundsWithin(60_000)
   t.true((await roundsWithin(1_200_000)) <= 5)
   answer = wrote
@@ -79,7 +79,7 @@ test("a new desired state is written at once, and repeated repairs back off", as
     return wrote
   })
   for (let i = 0; i < 100; i++) {
-    queue.want("a")
+    queue.enqueue("a")
     await pass(1000)
   }
   t.is(rounds, 100)
@@ -90,7 +90,7 @@ test("a new desired state is written at once, and repeated repairs back off", as
   // Eight rounds are immediate, and the next ones wait 0.5 s, 1 s, 2 s … 30 s.
   t.true(rounds >= 110 && rounds <= 125, String(rounds))
   const before = rounds
-  queue.want("a")
+  queue.enqueue("a")
   await pass(50)
   t.is(rounds, before + 1, "a write conflict does not delay a new desired state")
   await queue.stop()
@@ -101,9 +101,9 @@ test("a repair is delayed by at most half a minute, even if a later requeue is s
   let undone = 0
   const { queue, pass } = start(async () => {
     rounds++
-    return { kind: "done", wrote: true, againMs: 12 * 3_600_000 }
+    return { kind: "done", hasWritten: true, requeueAfterMs: 12 * 3_600_000 }
   })
-  queue.want("a")
+  queue.enqueue("a")
   for (let i = 0; i < 600; i++) {
     await pass(1000)
     // The watch delivers one event for each write.
@@ -117,7 +117,7 @@ test("a repair is delayed by at most half a minute, even if a later requeue is s
 test("Retry-After is respected, and a conflict is retried without a log line", async (t) => {
   const answers: ReconcileResult[] = [
     { kind: "conflict" },
-    { kind: "failed", reason: "busy", lasting: false, retryAfterMs: 20_000 },
+    { kind: "failed", reason: "busy", isPermanent: false, retryAfterMs: 20_000 },
     wrote,
   ]
   let rounds = 0
@@ -140,7 +140,7 @@ test("an exception is logged and retried, and forget drops queued and running wo
     signals.push(signal)
     if (key === "bad") throw new Error("a bug")
     await new Promise<void>((resolve) => (open = resolve))
-    return { kind: "failed", reason: "too late", lasting: false }
+    return { kind: "failed", reason: "too late", isPermanent: false }
   })
   queue.add("bad")
   queue.add("slow")
@@ -167,9 +167,9 @@ test("API failures map to reconcile results", (t) => {
   const refused = (status: number) => toReconcileResult({ kind: "refused", status, reason: "", message: "m" })
   t.deepEqual(refused(409), { kind: "conflict" })
   t.deepEqual(refused(404), { kind: "conflict" })
-  t.like(refused(403), { kind: "failed", lasting: true })
-  t.like(refused(422), { kind: "failed", lasting: true })
-  t.like(refused(429), { kind: "failed", lasting: false })
-  t.like(refused(500), { kind: "failed", lasting: false })
-  t.like(toReconcileResult({ kind: "unreachable", message: "m" }), { kind: "failed", lasting: false, reason: "m" })
+  t.like(refused(403), { kind: "failed", isPermanent: true })
+  t.like(refused(422), { kind: "failed", isPermanent: true })
+  t.like(refused(429), { kind: "failed", isPermanent: false })
+  t.like(refused(500), { kind: "failed", isPermanent: false })
+  t.like(toReconcileResult({ kind: "unreachable", message: "m" }), { kind: "failed", isPermanent: false, reason: "m" })
 })

@@ -304,7 +304,7 @@ test("a forced relist delivers changes that the watch missed", async (t) => {
   const { api, calls, reflector, changes, waitForWatch } = await follow(t, (api) => api.put(all, service("a")))
   await waitForWatch()
   api.putUnseen(all, service("b"))
-  await Promise.all([reflector.listAgain(), reflector.listAgain()])
+  await Promise.all([reflector.relist(), reflector.relist()])
   t.deepEqual(changes(), ["shop/a plain", "shop/b plain"])
   await waitForWatch()
   api.put(all, service("c"))

@@ -77,15 +77,15 @@ for (const { name, hex, destination, source, packet } of table) {
 test("every truncation is rejected", (t) => {
   const payload = bytes(captured.reply).subarray(14)
   for (let length = 0; length < 28; length++) {
-    const error = { kind: "truncated", need: 28, got: length }
+    const error = { kind: "truncated", need: 28, actual: length }
     t.deepEqual(decodeArp(payload.subarray(0, length)), { ok: false, error } as never)
   }
   for (let length = 0; length < 14; length++) t.false(decodeFrame(payload.subarray(0, length)).ok)
 })
 
 const wrong: readonly [name: string, at: number, value: number, error: ArpError][] = [
-  ["hardware type", 1, 6, { kind: "hardware-type", got: 6 }],
-  ["protocol type", 2, 0x86, { kind: "protocol-type", got: 0x8600 }],
+  ["hardware type", 1, 6, { kind: "hardware-type", actual: 6 }],
+  ["protocol type", 2, 0x86, { kind: "protocol-type", actual: 0x8600 }],
   ["hardware length", 4, 8, { kind: "address-lengths", hardware: 8, protocol: 4 }],
   ["protocol length", 5, 16, { kind: "address-lengths", hardware: 6, protocol: 16 }],
 ]

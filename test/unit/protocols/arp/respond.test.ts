@@ -110,12 +110,12 @@ const drops: readonly [name: string, frame: Uint8Array, verdict: ArpVerdict][] =
   [
     "a short packet",
     request("10.9.0.2").subarray(0, 40),
-    { decision: "drop", reason: "malformed", error: { kind: "truncated", need: 28, got: 26 } },
+    { decision: "drop", reason: "malformed", error: { kind: "truncated", need: 28, actual: 26 } },
   ],
   [
     "a short frame",
     request("10.9.0.2").subarray(0, 13),
-    { decision: "drop", reason: "malformed", error: { kind: "truncated", need: 14, got: 13 } },
+    { decision: "drop", reason: "malformed", error: { kind: "truncated", need: 14, actual: 13 } },
   ],
 ]
 for (const [name, frame, verdict] of drops) {
@@ -126,7 +126,7 @@ test("a frame with another EtherType is dropped", (t) => {
   const frame = request("10.9.0.2")
   frame[12] = 0x81
   frame[13] = 0x00
-  t.deepEqual(respond(frame, ours, answers), { decision: "drop", reason: "ether-type", got: 0x8100 })
+  t.deepEqual(respond(frame, ours, answers), { decision: "drop", reason: "ether-type", actual: 0x8100 })
 })
 
 test("arbitrary bytes never throw, and only announced addresses get a reply", (t) => {

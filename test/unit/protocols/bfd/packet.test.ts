@@ -72,13 +72,13 @@ test("every truncation is rejected", (t) => {
   for (let length = 0; length < packetLength; length++) {
     t.deepEqual(decode(bytes.subarray(0, length)), {
       ok: false,
-      error: { kind: "truncated", need: packetLength, got: length },
+      error: { kind: "truncated", need: packetLength, actual: length },
     })
   }
 })
 
 const refusals: readonly (readonly [name: string, bytes: Uint8Array, error: DecodeError])[] = [
-  ["version 0", withBytes([0, 0x00]), { kind: "bad-version", got: 0 }],
+  ["version 0", withBytes([0, 0x00]), { kind: "bad-version", actual: 0 }],
   ["a length below the header", withBytes([3, 23]), { kind: "bad-length", length: 23, payload: 24 }],
   ["a length beyond the payload", withBytes([3, 25]), { kind: "bad-length", length: 25, payload: 24 }],
   ["authentication without room for it", withBytes([1, 0x44]), { kind: "bad-length", length: 24, payload: 24 }],

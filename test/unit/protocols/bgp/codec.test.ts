@@ -11,7 +11,7 @@ for (const golden of [...metallb, ...recorded]) {
 
   test(`${golden.name}: decodes to the message`, (t) => {
     const decoded = decode(hex(golden.hex), context)
-    const want = golden.message.kind === "update" ? { ...golden.message, faults: [] } : golden.message
+    const want = golden.message.kind === "update" ? { ...golden.message, errors: [] } : golden.message
     t.deepEqual(decoded, { ok: true, value: want })
   })
 
@@ -28,7 +28,7 @@ for (const golden of [...metallb, ...recorded]) {
       if (golden.message.kind !== "update" && golden.message.kind !== "notification")
         t.false(decoded.ok, `${length} octets`)
       else if (decoded.ok && decoded.value.kind === "update")
-        t.notDeepEqual(decoded.value, { ...golden.message, faults: [] })
+        t.notDeepEqual(decoded.value, { ...golden.message, errors: [] })
     }
   })
 }
@@ -36,7 +36,7 @@ for (const golden of [...metallb, ...recorded]) {
 for (const { name, message, hex: bytes } of captured) {
   test(`BIRD, captured: ${name}`, (t) => {
     const whole = hex("ff".repeat(16) + bytes)
-    const want = message.kind === "update" ? { ...message, faults: [] } : message
+    const want = message.kind === "update" ? { ...message, errors: [] } : message
     t.deepEqual(decode(whole, { fourOctet: true }), { ok: true, value: want })
     // Re-encoding gives the same message, though not always the same octets.
     t.deepEqual(decode(encode(message, { fourOctet: true }), { fourOctet: true }), { ok: true, value: want })
@@ -45,7 +45,7 @@ for (const { name, message, hex: bytes } of captured) {
 
 test("RFC 6793 §4.2.3: AS4_PATH of an old speaker replaces AS_TRANS", (t) => {
   const decoded = decode(hex(birdOld.hex), { fourOctet: false })
-  t.true(decoded.ok && decoded.value.kind === "update" && decoded.value.faults.length === 0)
+  t.true(decoded.ok && decoded.value.kind === "update" && decoded.value.errors.length === 0)
   if (decoded.ok && decoded.value.kind === "update") {
     t.deepEqual(decoded.value.attributes.asPath, birdOld.asPath)
     t.is(decoded.value.attributes.as4Path, undefined)

@@ -64,5 +64,5 @@ test("RFC 8092 §3, RFC 4360 §2: both attributes round-trip with the right octe
     "c02018 0000fde80000000100000002 ffffffff0000000000000001",
   ]
   t.true(toHex(bytes).includes(toHex(hex(attribute.join("")))))
-  t.deepEqual(decode(bytes, { fourOctet: true }), { ok: true, value: { ...update, faults: [] } })
+  t.deepEqual(decode(bytes, { fourOctet: true }), { ok: true, value: { ...update, errors: [] } })
 })

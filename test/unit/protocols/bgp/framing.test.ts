@@ -19,7 +19,7 @@ test("a stream gives the same messages for any chunking", (t) => {
         const frames = takeFrames(rest, stream.subarray(at, at + size))
         found.push(...frames.messages.map(toHex))
         read.push(...reader.push(stream.subarray(at, at + size)).messages.map(toHex))
-        if (frames.fault !== undefined) return false
+        if (frames.error !== undefined) return false
         rest = frames.rest
         at += size
       }
@@ -33,16 +33,16 @@ test("a partial message is buffered", (t) => {
   const whole = hex(messages[0] ?? "")
   for (let length = 0; length < whole.length; length++) {
     const frames = takeFrames(new Uint8Array(0), whole.subarray(0, length))
-    t.deepEqual([frames.messages.length, frames.rest.length, frames.fault], [0, length, undefined])
+    t.deepEqual([frames.messages.length, frames.rest.length, frames.error], [0, length, undefined])
   }
 })
 
 test("a bad header is rejected at once, after the good messages before it", (t) => {
   const frames = takeFrames(new Uint8Array(0), hex(`${messages[0]}${"00".repeat(19)}`))
   t.is(frames.messages.length, 1)
-  t.deepEqual([frames.fault?.code, frames.fault?.subcode], [1, 1])
+  t.deepEqual([frames.error?.code, frames.error?.subcode], [1, 1])
   const tooLong = takeFrames(new Uint8Array(0), hex(`${"ff".repeat(16)}ffff04`))
-  t.deepEqual([tooLong.fault?.code, tooLong.fault?.subcode], [1, 2])
+  t.deepEqual([tooLong.error?.code, tooLong.error?.subcode], [1, 2])
 })
 
 test("RFC 8654 §4: all but OPEN and KEEPALIVE may have up to 65535 octets", (t) => {
@@ -53,7 +53,7 @@ test("RFC 8654 §4: all but OPEN and KEEPALIVE may have up to 65535 octets", (t)
     ["04", true],
     ["05", false],
   ] as const) {
-    t.is(takeFrames(new Uint8Array(0), hex(`${"ff".repeat(16)}ffff${type}`)).fault !== undefined, refused, type)
+    t.is(takeFrames(new Uint8Array(0), hex(`${"ff".repeat(16)}ffff${type}`)).error !== undefined, refused, type)
   }
   const update = new Uint8Array(65_535).fill(0xff)
   update[18] = 2

@@ -138,9 +138,9 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
       for (const frame of frames.messages) {
         if (!connection.open) break
         const decoded = decode(frame, { fourOctet: true })
-        feed(decoded.ok ? eventOf(decoded.value) : { kind: "fault", fault: decoded.error })
+        feed(decoded.ok ? eventOf(decoded.value) : { kind: "protocol-error", error: decoded.error })
       }
-      if (connection.open && frames.fault !== undefined) feed({ kind: "fault", fault: frames.fault })
+      if (connection.open && frames.error !== undefined) feed({ kind: "protocol-error", error: frames.error })
     }
     maxBuffered = Math.max(maxBuffered, rest.length)
   }

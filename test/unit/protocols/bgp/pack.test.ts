@@ -44,7 +44,7 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
         for (const { bytes } of packUpdates([{ attributes: set, prefixes }], context)) {
           const decoded = decode(bytes, context)
           if (bytes.length > maximumLength || !decoded.ok || decoded.value.kind !== "update") return false
-          if (decoded.value.faults.length > 0) return false
+          if (decoded.value.errors.length > 0) return false
           advertised.push(...decoded.value.nlri.map(({ text }) => text))
         }
         const withdrawn: string[] = []
@@ -127,7 +127,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
         for (const { bytes } of messages) {
           const decoded = decode(bytes, context)
           if (bytes.length > limit || !decoded.ok || decoded.value.kind !== "update") return false
-          if (decoded.value.faults.length > 0) return false
+          if (decoded.value.errors.length > 0) return false
           const routes = routesIn(decoded.value)
           announced.push(...routes.announced.map(({ text }) => text))
           withdrawn.push(...routes.withdrawn.map(({ text }) => text))

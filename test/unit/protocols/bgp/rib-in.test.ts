@@ -42,7 +42,7 @@ const update = (nlri: readonly string[], more: Partial<ReceivedUpdate> = {}): Re
   withdrawn: [],
   attributes: plain,
   nlri: nlri.map(prefix),
-  faults: [],
+  errors: [],
   ...more,
 })
 

@@ -38,7 +38,7 @@ function brief(effect: Effect): string {
     case "set-timer":
       return `${effect.timer} in ${effect.afterMs}`
     case "state-changed":
-      return effect.to + (effect.why === undefined ? "" : `: ${describeDownReason(effect.why)}`)
+      return effect.to + (effect.reason === undefined ? "" : `: ${describeDownReason(effect.reason)}`)
     case "refresh":
       return `refresh ${effect.family}`
     case "connect":
@@ -172,7 +172,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "open-sent",
-    { kind: "fault", fault: protocolError(1, 1, "marker is not all ones") },
+    { kind: "protocol-error", error: protocolError(1, 1, "marker is not all ones") },
     "idle",
     [
       "send NOTIFICATION 1/1",
@@ -253,7 +253,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "open-confirm",
-    { kind: "fault", fault: bad },
+    { kind: "protocol-error", error: bad },
     "idle",
     [
       "send NOTIFICATION 3/10",
@@ -311,7 +311,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "established",
-    { kind: "fault", fault: bad },
+    { kind: "protocol-error", error: bad },
     "idle",
     [
       "send NOTIFICATION 3/10",
@@ -349,7 +349,7 @@ const everyEvent: readonly Event[] = [
   { kind: "update" },
   { kind: "route-refresh", refresh: { kind: "route-refresh", afi: 1, safi: 1, subtype: 0 } },
   { kind: "notification", notification: admin },
-  { kind: "fault", fault: bad },
+  { kind: "protocol-error", error: bad },
 ]
 test("every other pair of state and event has no effect", (t) => {
   const decided = new Set(cells.map(([state, event]) => `${state} ${event.kind}`))

@@ -50,9 +50,9 @@ for (const [name, attributes, treatment, code] of nonFatal) {
     const decoded = decode(updateBytes(attributes, route), { fourOctet: true })
     t.true(decoded.ok && decoded.value.kind === "update")
     if (!decoded.ok || decoded.value.kind !== "update") return
-    const { withdrawn, nlri, faults } = decoded.value
+    const { withdrawn, nlri, errors } = decoded.value
     t.deepEqual(
-      faults.map((error) => [error.code, error.treatment]),
+      errors.map((error) => [error.code, error.treatment]),
       [[code, treatment]],
     )
     const where = treatment === "withdraw" ? withdrawn : nlri
@@ -109,7 +109,7 @@ test("RFC 7606 §3 (d): an IPv6 route without ORIGIN or AS_PATH is withdrawn; it
     const decoded = decode(updateBytes(attributes, ""), { fourOctet: true })
     if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
     t.deepEqual(
-      decoded.value.faults.map(({ code }) => code),
+      decoded.value.errors.map(({ code }) => code),
       [...codes],
     )
     const { announced, withdrawn } = routesIn(decoded.value)
@@ -126,7 +126,7 @@ test("RFC 7606 §3 (c): invalid flags of MP_REACH_NLRI withdraw its routes", (t)
   const decoded = decode(updateBytes(`c00e1e ${mpRoute} 400101 00 400200`, ""), { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
   t.deepEqual(
-    decoded.value.faults.map(({ code, treatment }) => [code, treatment]),
+    decoded.value.errors.map(({ code, treatment }) => [code, treatment]),
     [[14, "withdraw"]],
   )
   t.deepEqual(
@@ -138,6 +138,6 @@ test("RFC 7606 §3 (c): invalid flags of MP_REACH_NLRI withdraw its routes", (t)
 test("routes of an unsupported family are kept as bytes", (t) => {
   const decoded = decode(updateBytes("800e09 000146 04 c0000201 00 400101 00 400200", ""), { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
-  t.deepEqual(decoded.value.faults, [])
+  t.deepEqual(decoded.value.errors, [])
   t.deepEqual(decoded.value.attributes.unknown, [{ flags: 0x80, code: 14, value: hex("000146 04 c0000201 00") }])
 })

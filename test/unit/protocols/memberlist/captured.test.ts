@@ -33,7 +33,7 @@ for (const { id, key, label, packets, streams } of vectors.captured.scenarios) {
     t.true(packets.length > 0)
     for (const { hex: wire, decoded } of packets) {
       const packet = decodePacket(bytes(wire), { keys, label: labelBytes })
-      t.deepEqual(packet, { ok: true, value: { messages: leaves(decoded.message), faults: [] } })
+      t.deepEqual(packet, { ok: true, value: { messages: leaves(decoded.message), errors: [] } })
     }
   })
 

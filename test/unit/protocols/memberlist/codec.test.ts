@@ -84,7 +84,10 @@ for (const { id, hex: wire, fields } of golden.compound) {
 
 test("a compound without its count or lengths is rejected", (t) => {
   for (const wire of ["07", "0702", "07020001", "0702000100"])
-    t.deepEqual(decodeCompound(bytes(wire)), { ok: false, error: { kind: "compound-truncated", got: wire.length / 2 } })
+    t.deepEqual(decodeCompound(bytes(wire)), {
+      ok: false,
+      error: { kind: "compound-truncated", actual: wire.length / 2 },
+    })
 })
 
 function lzwInput(id: string, length: number, plain: string | undefined): Uint8Array {
@@ -210,7 +213,7 @@ for (const { id, aad, key, nonce, plain, out, frame, version } of golden.encrypt
     t.deepEqual(decrypt(bytes(out), [other], bytes(aad)), { ok: false, error: { kind: "no-key-fits" } })
     t.deepEqual(decrypt(bytes(out), [bytes(key)], bytes(`${aad}00`)), { ok: false, error: { kind: "no-key-fits" } })
     const cut = decrypt(bytes(out).slice(0, 28), [bytes(key)], bytes(aad))
-    t.deepEqual(cut, { ok: false, error: { kind: "ciphertext-too-short", got: 28 } })
+    t.deepEqual(cut, { ok: false, error: { kind: "ciphertext-too-short", actual: 28 } })
     const unknown = bytes(out)
     unknown[0] = 2
     t.deepEqual(decrypt(unknown, [bytes(key)], bytes(aad)), {
@@ -273,7 +276,7 @@ test("the parts of a packet share one decompression limit", (t) => {
   const bomb = encodeCompressed(Buffer.concat([Uint8Array.of(messageType.user), new Uint8Array(700_000)]))
   const result = decodePacket(encodeCompound([bomb, bomb]), plainSecurity)
   t.is(result.ok ? result.value.messages.length : 0, 1)
-  t.deepEqual(result.ok ? result.value.faults : [], [{ kind: "inflates-too-far", limit: (1 << 20) - 700_001 }])
+  t.deepEqual(result.ok ? result.value.errors : [], [{ kind: "inflates-too-far", limit: (1 << 20) - 700_001 }])
 })
 
 test("the nesting depth is limited", (t) => {
@@ -327,7 +330,7 @@ test("every message round-trips with arbitrary field values", (t) => {
         const wrapping = { label: Buffer.from("blue"), compress, checksum, sealing: { key, nonce: new Uint8Array(12) } }
         const wire = encodePacket(encodeCompound(messages.map(encodeMessage)), wrapping)
         const back = decodePacket(wire, { label: wrapping.label, keys: [key] })
-        t.deepEqual(back, { ok: true, value: { messages, faults: [] } })
+        t.deepEqual(back, { ok: true, value: { messages, errors: [] } })
       },
     ),
     { numRuns: 300 },

@@ -102,20 +102,20 @@ const drops: readonly [
     here,
     { decision: "drop", reason: "no-source-ll", source: ip("fe80::ff:fe00:a") },
   ],
-  ["another kind of frame", ipv4, ours, here, { decision: "drop", reason: "ether-type", got: 0x0800 }],
+  ["another kind of frame", ipv4, ours, here, { decision: "drop", reason: "ether-type", actual: 0x0800 }],
   [
     "an advertisement",
     bytes(captured.advertisement),
     mac("02:00:00:00:00:0a"),
     here,
-    { decision: "drop", reason: "malformed", error: { kind: "type", got: 136 } },
+    { decision: "drop", reason: "malformed", error: { kind: "type", actual: 136 } },
   ],
   [
     "a short frame",
     solicitation.subarray(0, 10),
     ours,
     here,
-    { decision: "drop", reason: "malformed", error: { kind: "truncated", need: 14, got: 10 } },
+    { decision: "drop", reason: "malformed", error: { kind: "truncated", need: 14, actual: 10 } },
   ],
 ]
 for (const [name, frame, mac, answers, verdict] of drops) {

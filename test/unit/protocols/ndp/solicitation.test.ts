@@ -72,14 +72,14 @@ function changed(changes: Readonly<Record<number, number>>, hex = captured.solic
 
 const mappedTarget = { 48: 0, 49: 0, 50: 0, 51: 0, 58: 0xff, 59: 0xff, 60: 10, 61: 9, 62: 0, 63: 1 }
 const wrong: readonly [name: string, packet: Uint8Array, error: SolicitationError][] = [
-  ["version", changed({ 0: 0x40 }), { kind: "ip-version", got: 4 }],
-  ["next header", changed({ 6: 17 }), { kind: "next-header", got: 17 }],
-  ["hop limit: it came through a router", changed({ 7: 254 }), { kind: "hop-limit", got: 254 }],
-  ["type", changed({ 40: 136 }), { kind: "type", got: 136 }],
-  ["code", changed({ 41: 1 }), { kind: "code", got: 1 }],
-  ["length without room for a target", changed({ 5: 23 }).subarray(0, 63), { kind: "truncated", need: 24, got: 23 }],
-  ["option length 0", changed({ 65: 0 }), { kind: "option-length", at: 0, got: 0 }],
-  ["option length beyond the end", changed({ 65: 2 }), { kind: "option-length", at: 0, got: 16 }],
+  ["version", changed({ 0: 0x40 }), { kind: "ip-version", actual: 4 }],
+  ["next header", changed({ 6: 17 }), { kind: "next-header", actual: 17 }],
+  ["hop limit: it came through a router", changed({ 7: 254 }), { kind: "hop-limit", actual: 254 }],
+  ["type", changed({ 40: 136 }), { kind: "type", actual: 136 }],
+  ["code", changed({ 41: 1 }), { kind: "code", actual: 1 }],
+  ["length without room for a target", changed({ 5: 23 }).subarray(0, 63), { kind: "truncated", need: 24, actual: 23 }],
+  ["option length 0", changed({ 65: 0 }), { kind: "option-length", at: 0, actual: 0 }],
+  ["option length beyond the end", changed({ 65: 2 }), { kind: "option-length", at: 0, actual: 16 }],
   ["multicast target", changed({ 48: 0xff, 49: 2 }), { kind: "multicast-target", target: ip("ff02:9::abcd") }],
   ["multicast source", changed({ 8: 0xff, 9: 2 }), { kind: "multicast-source", source: ip("ff02::ff:fe00:a") }],
   ["IPv4-mapped target", changed(mappedTarget), { kind: "ipv4-mapped", address: ip("10.9.0.1") }],

@@ -107,15 +107,15 @@ test("responses are matched to their probe, and others are ignored", (t) => {
   t.deepEqual(outcome(segmentFrame(us, them, { ...answer, syn: false, rst: true })), { outcome: "refused", mac })
   t.is(outcome(segmentFrame(us, them, { ...answer, acknowledgement: 5 })), undefined)
   t.is(outcome(segmentFrame(us, them, { ...answer, destinationPort: 61_441 })), undefined)
-  t.deepEqual(outcome(segmentFrame(us, them, request)), { outcome: "came-back", mac })
+  t.deepEqual(outcome(segmentFrame(us, them, request)), { outcome: "looped-back", mac })
   t.deepEqual(outcome(icmp("192.0.2.1" as Ip, 3, 0, request)), {
     outcome: "unreachable",
-    unreachable: { by: "192.0.2.1", why: "no route to the network" },
+    unreachable: { by: "192.0.2.1", reason: "no route to the network" },
   })
   t.is(outcome(icmp("192.0.2.1" as Ip, 3, 0, syn({ destinationPort: 81 }))), undefined)
   const six = syn({ source: "2001:db8::1" as Ip, destination: "2001:db8::2" as Ip })
   t.deepEqual(outcome(icmp("2001:db8::3" as Ip, 1, 1, six), six), {
     outcome: "unreachable",
-    unreachable: { by: "2001:db8::3", why: "forbidden by a firewall" },
+    unreachable: { by: "2001:db8::3", reason: "forbidden by a firewall" },
   })
 })
