@@ -18,7 +18,7 @@ export interface Histories {
   readonly silent: readonly string[]
 }
 
-// Each request needs its own connection through the API server.
+/** Limits concurrent requests, because each needs its own connection through the API server. */
 const batchSize = 16
 /** With more names, the entries are filtered here: request headers have a size limit. */
 const maxNamesInUrl = 40

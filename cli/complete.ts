@@ -49,7 +49,7 @@ async function candidates({ command, pending, values, operands }: Line, last: st
   ]
 }
 
-/** The finished words of a command line. */
+/** A parsed command line, without the word that is being completed. */
 interface Line {
   command: Command
   /** The option whose value comes next. */
@@ -60,7 +60,7 @@ interface Line {
 
 function parseLine(program: Command, words: readonly string[]): Line {
   const line: Line = { command: program, pending: undefined, values: {}, operands: [] }
-  // Bash makes a word of the = in --flag=value.
+  // Bash passes the = of --flag=value as a separate word.
   for (const word of normalizeArguments(words.filter((one) => one !== "=")).flatMap(
     (one) => /^(--[^=]+)=(.*)$/.exec(one)?.slice(1) ?? one,
   )) {

@@ -13,10 +13,11 @@ export const clusterOptions = (command: TroupeCommand): TroupeCommand =>
     .option("--context <name>", "Kubeconfig context")
     .option("--lab <name>", "Use this lab on this machine")
 
+/** Returns the option --troupe-namespace, without a default. */
 export const troupeNamespaceOption = (): Option =>
   new Option("--troupe-namespace <name>", "Namespace in which Troupe runs (default: detected)")
 
-/** Adds the options that select a cluster and an installation. `troupeNamespaceOption` is always set when the action runs. */
+/** Adds the options that select a cluster and an installation. `troupeNamespace` is always set when the action runs. */
 export const installationOptions = (command: TroupeCommand): TroupeCommand =>
   clusterOptions(command)
     .addOption(troupeNamespaceOption())
@@ -69,27 +70,32 @@ export const clusterScoped = (command: TroupeCommand, mismatch: "warn" | "refuse
       printError(`Warning: ${message}`)
     })
 
+/** Adds --wait and --timeout. */
 export const waitOptions = (command: TroupeCommand): TroupeCommand =>
   command.option("--wait", "Repeat until all checks pass").option("--timeout <duration>", "Time limit", "5m")
 
+/** Returns the option --lb-class. */
 export const loadBalancerClassOption = (): Option =>
   new Option("--lb-class <class>", "The controller's --lb-class (default: read from its Pod)")
 
 const outputs = ["text", "wide", "json", "yaml"] as const
 
-/** `wide` is `text` with more details, where a command has any. */
+/** An output format. `wide` is `text` with more details, if the command has any. */
 export type Output = (typeof outputs)[number]
 
+/** Returns the option -o, whose default is `text`. */
 export const outputOption = (): Option =>
   new Option("-o, --output <format>", "Output format").choices(outputs).default("text")
 
-/** Paragraphs that several help texts share. */
+/** Help text for commands that read a cluster. */
 export const clusterSelectionHelp = `
 Uses the same cluster as kubectl. Without a kubeconfig, uses the lab on this machine.`
 
+/** Help text for commands that connect to daemons. */
 export const daemonSelectionHelp = `
 Connects to the daemons by port forwarding (rights: list pods, create pods/portforward). Without a kubeconfig, uses the lab or
 the speaker on this machine.`
 
+/** Help text for commands that take a Service as an argument. */
 export const serviceNamingHelp = `
 Name a Service as web, svc/web, service web, shop/web, or by its address.`

@@ -11,6 +11,7 @@ import { configurationCollections } from "../kubernetes/client/facts/configurati
 import { listOf, objectAt, textOf } from "../kubernetes/client/json.ts"
 import { findDefaultConfig } from "../kubernetes/client/default-config.ts"
 
+/** The kinds of names that shell completion can list. */
 export type NameKind = ResourceType | "namespace" | "context" | "lab"
 
 /** Lists names for shell completion. Returns none on any error. Leaves out names that a shell would expand. */

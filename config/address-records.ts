@@ -16,6 +16,7 @@ export interface AddressRecord {
   readonly releasedAtMs?: number
 }
 
+/** Address records by the Service's `namespace/name`. */
 export type AddressRecords = ReadonlyMap<ServiceKey, AddressRecord>
 
 /** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */

@@ -12,11 +12,13 @@ export interface AdvertisementSelectors {
   readonly serviceSelectors?: readonly LabelSelector[]
 }
 
+/** Adds MetalLB's error for the first duplicate in `texts`. `what` names the list in the message. */
 export function checkDuplicates(field: string, label: string, texts: readonly string[], addError: AddError): void {
   const repeat = findDuplicate(texts)
   if (repeat !== undefined) addError(field, `duplicate definition of ${label} ${quote(repeat)}`)
 }
 
+/** Adds an error for each of the three selector lists that contains a duplicate. */
 export function checkDuplicateSelectors(spec: AdvertisementSelectors, addError: AddError): void {
   for (const field of ["ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors"] as const) {
     const repeat = findDuplicateSelector(spec[field] ?? [], field)
@@ -40,6 +42,7 @@ export function selectNodes(
   return new Set(chosen.map((node) => node.name))
 }
 
+/** Adds an error for each invalid Service selector, and returns all of them in canonical order. */
 export function checkServiceSelectors(
   name: string,
   spec: AdvertisementSelectors,

@@ -3,7 +3,7 @@ import { collectErrors, type ValidationError } from "./validation-error.ts"
 
 type ProfileFacts = ResourceFacts<BFDProfileSpec>
 
-/** In MetalLB's order. RFC 5880 §4.1 and §6.8.1 have the fields; the ranges are FRR's. */
+/** FRR's limits for the BFD parameters (RFC 5880 §4.1 and §6.8.1), in the order in which MetalLB checks them. */
 const ranges = [
   { field: "detectMultiplier", label: "detect multiplier", min: 2, max: 255 },
   { field: "receiveInterval", label: "receive interval", min: 10, max: 60_000 },

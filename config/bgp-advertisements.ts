@@ -129,7 +129,7 @@ function checkAgainstPool(
     const value = of(advertisement)
     const against = overlapping.find((earlier) => of(earlier) !== undefined && of(earlier) !== value)
     if (value === undefined || against === undefined) continue
-    const text = `invalid ${name} ${value}: advertisement ${against.name} says ${of(against)} of the same routes`
+    const text = `invalid ${name} ${value}: advertisement ${against.name} sets ${of(against)} for the same routes`
     addError("metadata.annotations", text)
   }
 }

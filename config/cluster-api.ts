@@ -51,7 +51,7 @@ export interface ClusterApi {
 export interface WatchSelection {
   readonly services?: boolean
   readonly endpoints?: boolean
-  /** Pools, advertisements, peers, communities, BFD profiles of our namespace, with nodes and namespaces. */
+  /** The custom resources in Troupe's namespace, and all Nodes and Namespaces. */
   readonly configuration?: boolean
   /** Includes the peers' password Secrets in `configuration`. */
   readonly passwordSecrets?: boolean
@@ -91,7 +91,7 @@ export interface ServiceStatusWrite {
   readonly ingress: readonly string[]
   /** Annotations to set (text) or remove (undefined). */
   readonly annotations: Readonly<Record<string, string | undefined>>
-  /** Entries of `status.conditions` to set, or to remove (undefined), by type. Those of others stay. */
+  /** Entries of `status.conditions` to set, or to remove (undefined), by type. Other types stay. */
   readonly conditions?: Readonly<Record<string, ServiceCondition | undefined>>
 }
 
@@ -140,10 +140,11 @@ export interface ConfigurationReport {
   readonly source?: "frr"
 }
 
+/** The condition in a ConfigurationState: whether the component has applied the configuration. */
 export type ConfigurationCondition =
   /** `message` holds warnings, if any. */
   | { readonly status: "True"; readonly reason: "Reconciled"; readonly message: string }
-  /** `message` begins with `configuration error: ` for the first reason. */
+  /** With the reason `ConfigurationError`, `message` begins with `configuration error: `. */
   | { readonly status: "False"; readonly reason: "ConfigurationError" | "UnknownError"; readonly message: string }
 
 /** The announcements of a node, with one ServiceL2Status or ServiceBGPStatus per Service. */
@@ -168,6 +169,7 @@ export interface ServiceReport {
   readonly findings: readonly ServiceFinding[]
 }
 
+/** A problem that a speaker has detected for one Service. */
 export interface ServiceFinding {
   readonly service: ServiceKey
   /** The Service's UID. */
@@ -195,6 +197,7 @@ export const findingReasons = [
   "NotAnswering",
   "NoSession",
 ] as const
+/** One of `findingReasons`. */
 export type FindingReason = (typeof findingReasons)[number]
 
 /** A ServiceReport as the controller receives it. */
@@ -238,12 +241,12 @@ export interface DesiredSessionStates {
 
 /** The status of a BGPSessionState. */
 export interface SessionState {
-  /** Address, or the name of an interface. */
+  /** The peer's address, or the interface name for an unnumbered peer. */
   readonly peer: string
   readonly vrf?: string
   readonly bgpStatus: "Idle" | "Connect" | "Active" | "OpenSent" | "OpenConfirm" | "Established"
   readonly bfdStatus: "up" | "down" | "init" | "adminDown" | "N/A"
-  /** Unix milliseconds; while it is established. */
+  /** Unix milliseconds. Absent unless the session is established. */
   readonly establishedSinceMs?: number
   readonly lastError?: string
 }

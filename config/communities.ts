@@ -48,12 +48,14 @@ function sections(parts: readonly string[], bits: 16 | 32, text: string): Result
   return ok(numbers)
 }
 
+/** Orders communities by their numeric value. */
 export const compareCommunities = (a: Community, b: Community): number =>
   a.order[0] - b.order[0] || a.order[1] - b.order[1] || a.order[2] - b.order[2] || (a.text < b.text ? -1 : 1)
 
-/** Alias names, global over all Community objects. */
+/** Communities by alias. All Community objects share one set of aliases. */
 export type CommunityAliases = ReadonlyMap<string, Community>
 
+/** Returns the valid aliases of all Community objects, and appends to `errors` for the others. */
 export function readAliases(
   objects: readonly ResourceFacts<CommunitySpec>[],
   errors: ValidationError[],

@@ -1,5 +1,6 @@
 import type { Result } from "../common/result.ts"
 
+/** The field `data` of a ConfigMap. */
 export type ConfigMapData = Readonly<Record<string, string>>
 
 /** The content of a ConfigMap at one resource version. */

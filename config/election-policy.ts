@@ -24,7 +24,7 @@ export function readElectionPolicy(
   const named = text.split(",").map((part) => part.trim())
   const policies = electionPolicies.filter((policy) => named.includes(policy))
   if (named.every((name) => electionPolicies.some((policy) => policy === name))) return policies
-  const rule = `must be ${electionPolicies.join(", ")}, or several of them with commas between`
+  const rule = `must be ${electionPolicies.join(", ")}, or a comma-separated list of them`
   addError("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quote(text)}: ${rule}`)
   return undefined
 }

@@ -11,7 +11,7 @@ import type { SecretText } from "./secret-text.ts"
 
 /** Facts are the fields of Kubernetes objects that Troupe uses. `kubernetes/` converts API objects to them. */
 
-/** `namespace/name`. */
+/** Identifies a Service as `namespace/name`. */
 export type ServiceKey = string
 
 /** The fields of a Service that allocation and announcement depend on. */
@@ -34,7 +34,7 @@ export interface ServiceFacts {
   readonly externalTrafficPolicy: string
   readonly selector: Readonly<Record<string, string>>
   readonly ports: readonly { readonly protocol: string; readonly port: number }[]
-  /** `status.loadBalancer.ingress` in order; `ip` is empty for a hostname-only entry. Text as found, not yet checked. */
+  /** `status.loadBalancer.ingress` in order. `ip` is not validated, and is empty for an entry with only a hostname. */
   readonly ingress: readonly { readonly ip: string }[]
   /** The field manager that wrote `ingress`, if it is neither Troupe nor MetalLB. */
   readonly foreignStatusWriter?: string
@@ -80,6 +80,7 @@ export interface NodeFacts {
   readonly taints?: readonly Taint[]
 }
 
+/** One entry of a Node's `spec.taints`. */
 export interface Taint {
   readonly key: string
   /** Empty if the taint has no value. */
@@ -88,6 +89,7 @@ export interface Taint {
   readonly effect: string
 }
 
+/** The fields of a Namespace that a pool's `serviceAllocation` depends on. */
 export interface NamespaceFacts {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
@@ -99,7 +101,7 @@ export interface SpeakerPodFacts {
   readonly podIP: string
 }
 
-/** The custom resources as read: name and spec, unchecked beyond the CRD schema. */
+/** A custom resource that has passed only the schema validation of its CRD. */
 export interface ResourceFacts<Spec = Readonly<Record<string, unknown>>> {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
@@ -110,16 +112,20 @@ export interface ResourceFacts<Spec = Readonly<Record<string, unknown>>> {
 
 /** A Kubernetes label selector. This type and the specs below are derived from the schemas in `resources/`. */
 export type LabelSelector = TypeOf<ReturnType<typeof selector>>
+/** The `spec` of an IPAddressPool. */
 export type IPAddressPoolSpec = TypeOf<typeof ipAddressPool>
+/** The `spec` of an L2Advertisement. */
 export type L2AdvertisementSpec = TypeOf<typeof l2Advertisement>
+/** The `spec` of a BGPAdvertisement. */
 export type BGPAdvertisementSpec = TypeOf<typeof bgpAdvertisement>
-/** v1beta2. Durations are Go duration text. */
+/** The `spec` of a BGPPeer in version v1beta2. Durations use Go's syntax, such as `1m30s`. */
 export type BGPPeerSpec = TypeOf<typeof bgpPeer>
+/** The `spec` of a Community. */
 export type CommunitySpec = TypeOf<typeof community>
-/** Intervals are in milliseconds. Absent fields have FRR's defaults. */
+/** The `spec` of a BFDProfile. Intervals are in milliseconds. Absent fields have FRR's defaults. */
 export type BFDProfileSpec = TypeOf<typeof bfdProfile>
 
-/** A Secret of our namespace. Its content is read only where `type` is `kubernetes.io/basic-auth`. */
+/** A Secret in Troupe's namespace. Its content is read only if `type` is `kubernetes.io/basic-auth`. */
 export interface SecretFacts {
   readonly name: string
   readonly type: string
@@ -127,7 +133,7 @@ export interface SecretFacts {
   readonly password?: SecretText
 }
 
-/** Everything the configuration compiler reads. Lists in any order: the compiler sorts by name. */
+/** The input of `compile`. The lists can be in any order. */
 export interface ConfigurationFacts {
   readonly pools: readonly ResourceFacts<IPAddressPoolSpec>[]
   readonly l2Advertisements: readonly ResourceFacts<L2AdvertisementSpec>[]

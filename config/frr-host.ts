@@ -4,8 +4,8 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 /** Access to a speaker's FRR, through frr-k8s resources or through files shared with a sidecar. */
 export interface FrrHost {
   /**
-   * Sets the desired configuration, which is restored after outside changes. Undefined removes what a previous process
-   * left, if the node has had no BGPPeer since start-up. Nothing changes before the first call.
+   * Sets the desired configuration, which is restored after outside changes. Undefined means that the node has had no
+   * BGPPeer since start-up, and removes the previous process's configuration. Nothing changes before the first call.
    */
   desire(configuration: FrrConfiguration | undefined): void
   /** Calls back with the current status and after each change, until stopped. */
@@ -33,6 +33,7 @@ export interface FrrSession {
   readonly messages?: { readonly sent: FrrMessageCounts; readonly received: FrrMessageCounts }
 }
 
+/** Numbers of BGP messages by type, in one direction. */
 export interface FrrMessageCounts {
   readonly opens: number
   readonly updates: number

@@ -47,6 +47,7 @@ const pairRules: readonly PairRule[] = [
   },
 ]
 
+/** Yields MetalLB's errors for peers on one node that FRR cannot combine: by router ID, address or local ASN. */
 export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterable<ValidationError> {
   for (const [i, p] of peers.entries())
     for (const q of peers.slice(0, i)) {

@@ -14,7 +14,7 @@ const named: Readonly<Record<string, string>> = {
   '"': '\\"',
 }
 
-/** `%q` of a string: double quotes, Go escapes, printable characters as they are. */
+/** Formats a string like Go's `%q`: in double quotes, with non-printable characters escaped. */
 export function quote(text: string): string {
   let quoted = '"'
   for (const character of text) quoted += named[character] ?? escaped(character)
@@ -29,7 +29,7 @@ function escaped(character: string): string {
   return `\\U${code.toString(16).padStart(8, "0")}`
 }
 
-/** `%q` of a list: `["a" "b"]`. */
+/** Formats a list like Go's `%q`: `["a" "b"]`. */
 export const quoteList = (texts: readonly string[]): string => `[${texts.map(quote).join(" ")}]`
 
 type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
@@ -45,9 +45,9 @@ function selectorWith(print: (text: string) => string, selector: LabelSelector):
   return `{map[${map}] [${expressions.join(" ")}]}`
 }
 
-/** `%v` of a label selector: `{map[foo:bar] [{key In [a b]}]}`. */
+/** Formats a label selector like Go's `%v`: `{map[foo:bar] [{key In [a b]}]}`. */
 export const selectorText = (selector: LabelSelector): string => selectorWith(plain, selector)
-/** `%q` of a label selector: `{map["foo":"bar"] []}`. */
+/** Formats a label selector like Go's `%q`: `{map["foo":"bar"] []}`. */
 export const selectorQuoted = (selector: LabelSelector): string => selectorWith(quote, selector)
-/** `%q` of one match expression: `{"key" "In" ["a" "b"]}`. */
+/** Formats a match expression like Go's `%q`: `{"key" "In" ["a" "b"]}`. */
 export const expressionQuoted = (expression: Expression): string => expressionWith(quote, expression)

@@ -13,6 +13,7 @@ const badValue = `a valid label must be an empty string or consist of ${alphanum
 const badPrefix = `prefix part a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '${subdomainPattern}')`
 const badKey = `a qualified name must consist of ${alphanumerics} (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '${namePattern}') with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')`
 
+/** Returns Kubernetes' error message for an invalid label key, or undefined if it is valid. */
 export function validateLabelKey(key: string): string | undefined {
   const parts = key.split("/")
   if (parts.length > 2) return badKey
@@ -32,6 +33,7 @@ export function validateLabelKey(key: string): string | undefined {
   return errors.length > 0 ? errors.join("; ") : undefined
 }
 
+/** Returns Kubernetes' error message for an invalid label value, or undefined if it is valid. */
 export function validateLabelValue(value: string): string | undefined {
   const errors: string[] = []
   if (value.length > 63) errors.push("must be no more than 63 bytes")

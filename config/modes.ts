@@ -51,6 +51,7 @@ const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
   "metallb-native": [refusedFields(refusedByMetalLB), bfdProfiles, ipv6Pools, largeCommunities],
 }
 
+/** Returns the errors for settings that this BGP backend does not support. */
 export const validateForMode = (mode: BgpMode, facts: ConfigurationFacts): ValidationError[] =>
   rules[mode].flatMap((rule) => [...rule(facts)])
 
@@ -76,7 +77,7 @@ function* bfdProfiles({ bfdProfiles = [] }: ConfigurationFacts): Iterable<Valida
   if (first !== undefined) yield { object: { kind: "BFDProfile", name: first.name }, text: "bfd profiles section set" }
 }
 
-/** Only pools that a BGPAdvertisement selects; layer 2 may announce IPv6 in any mode. */
+/** Rejects IPv6 pools that a BGPAdvertisement selects. Layer 2 can announce IPv6 in any mode. */
 function* ipv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<ValidationError> {
   const selected = pools.filter(({ name, labels }) =>
     bgpAdvertisements.some(({ spec: { ipAddressPools = [], ipAddressPoolSelectors = [] } }) => {

@@ -10,4 +10,5 @@ const hasOneOf = ({ taints = [] }: NodeFacts, keys: ReadonlySet<string>): boolea
 /** Returns true if Kubernetes has tainted the node as not ready or unreachable. */
 export const isNotReady = (node: NodeFacts): boolean => hasOneOf(node, notReady)
 
+/** Returns true if the node has the taint that `kubectl cordon` causes. */
 export const isCordoned = (node: NodeFacts): boolean => hasOneOf(node, cordoned)

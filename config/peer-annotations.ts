@@ -15,9 +15,12 @@ export type PeerExtras = Pick<Peer, "passwordUnread"> &
   Pick<PeerSession, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
 
 const field = "metadata.annotations"
-/** RFC 4271 §4.2. */
 const bgpPort = 179
 
+/**
+ * Reads Troupe's annotations of a BGPPeer, and adds an error for each invalid one. `secrets` is undefined if they were
+ * not read.
+ */
 export function readPeerAnnotations(
   annotations: Annotations = {},
   spec: BGPPeerSpec,

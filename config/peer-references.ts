@@ -6,6 +6,7 @@ import { quote } from "./go-text.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
+/** The objects that a BGPPeer can refer to. */
 export interface ReferenceTargets {
   readonly namespace: string
   /** If absent, references to Secrets are not checked. */

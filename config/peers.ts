@@ -71,7 +71,7 @@ function readPeer(
   const password = passwordOf(spec, secrets)
   if (address === undefined && device === "") return undefined
   const session: PeerSession = omitUndefined({
-    // FRR's `no-prepend replace-as`: the peer sees this number alone, in the OPEN and in AS paths.
+    // `localASN` replaces `myASN` in the OPEN and in AS paths, like FRR's `local-as … no-prepend replace-as`.
     myASN: spec.localASN || myASN,
     peerASN: isDynamic(dynamicASN) ? dynamicASN : peerASN,
     address: address ?? device,
@@ -115,7 +115,7 @@ function checkNodeSelectors(name: string, selectors: NonNullable<BGPPeerSpec["no
   }
 }
 
-/** The Secret's own `namespace` is ignored, as in MetalLB: it is read from ours. */
+/** Returns the TCP MD5 password. As in MetalLB, the Secret is read from the peer's namespace, whatever the reference says. */
 function passwordOf(
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,

@@ -10,7 +10,7 @@ import { findDuplicate, matchesAny, findDuplicateSelector, validateSelector } fr
 import type { Pool, PoolAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
-/** A pool before advertisements are attached. `entries` keeps which blocks came from which line of `addresses`. */
+/** A pool before advertisements are attached. `entries` has the CIDR blocks of each item of `addresses`. */
 export interface PoolDraft extends Omit<Pool, "l2Advertisements" | "bgpAdvertisements"> {
   readonly labels: Readonly<Record<string, string>>
   readonly entries: readonly { readonly text: string; readonly blocks: readonly Prefix[] }[]
@@ -153,7 +153,7 @@ interface ClaimedBlock {
   readonly last: bigint
 }
 
-/** No two blocks may overlap, neither across pools nor inside one. */
+/** Records a block in `taken`, and adds an error if it overlaps an earlier block of any pool. */
 function claim(block: Prefix, pool: string, taken: ClaimedBlock[], addError: AddError): void {
   const { first, last } = boundsOf(block)
   const other = taken.find((t) => t.block.family === block.family && t.first <= last && first <= t.last)

@@ -10,6 +10,7 @@ import { validateLabelKey, validateLabelValue } from "./label-syntax.ts"
 type Labels = Readonly<Record<string, string>>
 type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
 
+/** Returns true if the labels satisfy all terms of the selector. */
 export function matchesSelector(selector: LabelSelector, labels: Labels): boolean {
   for (const [key, value] of Object.entries(selector.matchLabels ?? {})) if (own(labels, key) !== value) return false
   return (selector.matchExpressions ?? []).every((expression) => matchesExpression(expression, labels))
@@ -31,7 +32,7 @@ function matchesExpression({ key, operator, values = [] }: Expression, labels: L
     case "DoesNotExist":
       return value === undefined
     default:
-      return false // not valid: `validateSelector` names it
+      return false // `validateSelector` reports the invalid operator.
   }
 }
 
@@ -95,6 +96,7 @@ export function findDuplicateSelector(selectors: readonly LabelSelector[], field
   return selector === undefined ? undefined : `duplicate definition of ${field} ${selector}`
 }
 
+/** Returns the first text that occurs a second time, if any. */
 export function findDuplicate(texts: readonly string[]): string | undefined {
   const seen = new Set<string>()
   return texts.find((text) => seen.size === seen.add(text).size)

@@ -23,7 +23,7 @@ export interface Pool {
   readonly excluded?: readonly Prefix[]
   /** From `troupe.dev/probe-before-assign`: a speaker probes each address before it is assigned. */
   readonly probeBeforeAssign?: true
-  /** Absent: open to every Service. */
+  /** The `serviceAllocation`. If absent, every Service can use the pool. */
   readonly allocation?: PoolAllocation
   /** In name order. */
   readonly l2Advertisements: readonly L2Advertisement[]
@@ -33,7 +33,7 @@ export interface Pool {
 /** A pool's resolved `serviceAllocation`. */
 export interface PoolAllocation {
   readonly priority: number
-  /** Resolved: `namespaces` and those that `namespaceSelectors` matched. */
+  /** The namespaces that are listed by name or matched by `namespaceSelectors`. */
   readonly namespaces: ReadonlySet<string>
   readonly serviceSelectors: readonly LabelSelector[]
 }
@@ -81,7 +81,7 @@ export interface Peer {
   readonly session: PeerSession
   /** The password or key is in a Secret that was not read, so the session must not start. */
   readonly passwordUnread?: true
-  /** `ebgpMultiHop`. */
+  /** Set by `ebgpMultiHop`. */
   readonly multihop?: true
   /** The peer's BFD profile, if it uses BFD (RFC 5882). */
   readonly bfd?: BFDProfileSpec
@@ -115,7 +115,7 @@ export interface PeerSession {
   readonly sourceAddress?: string
   /** The node's interface to an unnumbered peer. */
   readonly interface?: string
-  /** The VRF of the host in which the session runs: the name of its device. */
+  /** The name of the Linux VRF device in which the session runs. */
   readonly vrf?: string
   readonly holdSeconds: number
   /** An integer of at least 1. The default and the maximum are a third of the hold time. */
@@ -142,11 +142,11 @@ export interface PeerSession {
   readonly import?: PeerImport
 }
 
-/** One master key tuple (RFC 5925 §3.1). */
+/** A TCP-AO master key tuple (RFC 5925 §3.1). */
 export interface PeerAuthentication {
   readonly key: SecretText
   readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
-  /** KeyIDs, 0 … 255. */
+  /** The KeyIDs of sent and received segments, from 0 to 255. */
   readonly sendId: number
   readonly receiveId: number
 }

@@ -10,11 +10,11 @@ export interface NodeEvidence {
   readonly late: ReadonlySet<string>
   /** All nodes of the cluster. */
   readonly nodes: ReadonlyMap<string, KnownNode>
-  /** Nodes that count as dead at present, this one included if it does. */
+  /** The nodes that currently count as dead, which may include this one. */
   readonly dead: ReadonlySet<string>
   /** The result of this controller's own probe. It guards against stale reports after a network partition. */
   readonly answersController: "yes" | "no" | "not-known-yet"
-  /** Its kubelet has renewed its Lease since the first silence. */
+  /** True if the node's kubelet has renewed its Lease since the node was first reported as unresponsive. */
   readonly leaseRenewed: boolean
   /** How long this controller has been connected to the API server without a gap. */
   readonly connectedForMs: number
@@ -102,25 +102,25 @@ export function judgeNode(evidence: NodeEvidence): NodeVerdict {
 export function formatNodeReason(reason: NodeReason): string {
   switch (reason.rule) {
     case "silent":
-      return `it does not answer the speakers of ${reason.to.join(", ")}, for ${(reason.forMs / 1000).toFixed(1)} s`
+      return `it has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
     case "answers":
-      return `it answers the speaker of ${reason.to}`
+      return `it answers the speaker on ${reason.to}`
     case "answers-controller":
       return "it answers the controller"
     case "probe-pending":
       return "the controller is probing it"
     case "no-reports":
-      return "no speaker reports that it is silent"
+      return "no speaker reports it as unresponsive"
     case "single-report":
       return "only one speaker reports this, and two are required"
     case "reported-late":
       return `the reports from ${reason.by.join(", ")} arrived late and are not confirmed yet`
     case "too-short":
-      return `it must be silent for ${reason.afterMs / 1000} s (--dead-node-after)`
+      return `it must be unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-silent":
-      return `${reason.others.join(", ")} ${reason.others.length === 1 ? "is" : "are"} silent too: the network may be cut`
+      return `${reason.others.join(", ")} ${reason.others.length === 1 ? "is" : "are"} unresponsive too, so the network may be partitioned`
     case "lease-renewed":
-      return "its kubelet has renewed its Lease since"
+      return "its kubelet is still renewing its Lease"
     case "cordoned":
       return "it is cordoned for maintenance"
     case "node-not-ready":
@@ -128,6 +128,6 @@ export function formatNodeReason(reason: NodeReason): string {
     case "recent-api-outage":
       return "the API server was recently unreachable, so reports may be stale"
     case "too-many-dead":
-      return `${reason.dead.join(", ") || "none"} already count as dead, and at most ${reason.max} may at a time`
+      return `the limit of ${reason.max} dead nodes is reached (currently dead: ${reason.dead.join(", ") || "none"})`
   }
 }

@@ -2,21 +2,21 @@ import { apiGroup } from "../common/api-group.ts"
 import type { FindingReason, ServiceFinding } from "../config/cluster-api.ts"
 import type { ServiceCondition } from "../config/facts.ts"
 
-/** What a Service says while speakers report something about it, and afterwards. */
+/** A Service condition that is derived from the speakers' findings. */
 export interface ConditionKind {
-  /** Of the entry in `status.conditions`. */
+  /** The `type` of the entry in `status.conditions`. */
   readonly type: string
   readonly reasons: readonly FindingReason[]
-  /** Reasons that change nothing by themselves, and that say it better where one of `reasons` is there. */
+  /** More specific reasons. They do not raise the condition, but are preferred as its explanation. */
   readonly better?: readonly FindingReason[]
-  /** While a speaker reports one of `reasons`. */
+  /** The condition's status while a speaker reports one of `reasons`. */
   readonly status: ServiceCondition["status"]
   readonly over: ServiceCondition
-  /** The reason of the Event that goes with it. Absent: speakers have recorded one. */
+  /** The reason of the Event that the controller records. Absent if the speakers record their own. */
   readonly event?: string
 }
 
-/** Two nodes were seen to have an address of the Service. */
+/** The condition that two nodes announce the same address of a Service. */
 export const splitBrain: ConditionKind = {
   type: `${apiGroup}/SplitBrain`,
   reasons: ["GossipSplit", "BothAnnounce"],
@@ -24,11 +24,11 @@ export const splitBrain: ConditionKind = {
   over: {
     status: "False",
     reason: "Healed",
-    message: "no node sees an address of this Service on another node any more",
+    message: "no address of this Service is announced by two nodes any longer",
   },
 }
 
-/** Whether other nodes find the addresses of the Service. */
+/** The condition that other nodes or routers can reach the addresses of a Service. */
 export const reachable: ConditionKind = {
   type: `${apiGroup}/Reachable`,
   reasons: ["NoReply", "NoSession"],
@@ -37,21 +37,21 @@ export const reachable: ConditionKind = {
   over: {
     status: "True",
     reason: "Healed",
-    message: "speakers report no fault any more that keeps clients from this Service",
+    message: "no speaker reports this Service as unreachable any longer",
   },
   event: "notReachable",
 }
 
-/** What one speaker says of a Service. */
+/** One speaker's finding about a Service. */
 export interface Claim extends Pick<ServiceFinding, "reason" | "message" | "nodes"> {
   /**
-   * Said while we listened. What stood there when we began may be the last word of a node that is gone: such a claim keeps
-   * a condition, and makes none.
+   * True if it was reported after this controller started. An older finding may come from a node that is gone, so it
+   * can keep a condition but not raise one.
    */
   readonly fresh: boolean
 }
 
-/** What is to be written of a Service, if anything. `present`: what it says now. `all`: what all speakers say of it. */
+/** Returns the condition to write, given the `present` one and `all` findings. Returns undefined if nothing changes. */
 export function conditionToWrite(
   { status, over, reasons, better = [] }: ConditionKind,
   present: ServiceCondition | undefined,
@@ -65,7 +65,7 @@ export function conditionToWrite(
   const explaining = all.filter(({ reason }) => better.includes(reason))
   const claims = enough.length > 0 && explaining.length > 0 ? explaining : enough
   if (claims.length === 0) return isSaid ? over : undefined
-  // Several nodes say it, each in its own words: the first words stay while they hold.
+  // Speakers word the same finding differently. Keep the current message while one of them still reports it.
   if (isSaid && claims.some(({ message }) => message === present.message)) return undefined
   const claim = claims.find(({ fresh }) => fresh)
   return claim && { status, reason: claim.reason, message: claim.message }

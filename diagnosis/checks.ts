@@ -24,23 +24,27 @@ export function getObservation<Name extends ProbeName>(
   return "observation" in answer ? answer.observation : undefined
 }
 
+/** Returns true if the node reported that the probe does not apply to this Service. */
 export function isInapplicable(input: DiagnosisInput, node: string, probeName: ProbeName): boolean {
   const answer = getProbeResult(input, node, probeName)
   return !("observation" in answer) && answer.error.reason === "not-applicable"
 }
 
+/** Builds a check that passed. `message` states the observation. */
 export const passed = (subject: CheckSubject, message: string): ServiceCheck => ({
   ...subject,
   result: "passed",
   message,
 })
 
+/** Builds a check that could not be completed. `message` states why. */
 export const unknown = (subject: CheckSubject, message: string): ServiceCheck => ({
   ...subject,
   result: "unknown",
   message,
 })
 
+/** Builds a check that failed, with the finding that explains it. */
 export const failed = (subject: CheckSubject, finding: Finding): ServiceCheck => ({
   ...subject,
   result: "failed",

@@ -10,7 +10,7 @@ export interface Client {
   readonly origin: string
 }
 
-/** A client that sent its last request longer ago may be gone. */
+/** Clients whose last ARP or NDP request is older than this are ignored. */
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */

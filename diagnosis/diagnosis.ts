@@ -35,13 +35,16 @@ export interface Advice {
   readonly run?: string
 }
 
+/** The combined result of all checks of one step. */
 export interface DiagnosisStep {
   readonly step: StepName
   readonly result: CheckResult
   readonly text: string
 }
 
+/** The steps along the path of a client's packet. `found` covers ARP, NDP and the routers' routes. */
 export const stepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
+/** One of `stepNames`. */
 export type StepName = (typeof stepNames)[number]
 
 /** The part of a Service that a check covers. An absent field means all of them. */
@@ -53,6 +56,7 @@ export interface CheckSubject {
   readonly node?: string
 }
 
+/** A check of one part of a Service. */
 export interface ServiceCheck extends Check, CheckSubject {
   /** Set if the check failed. */
   readonly finding?: Finding
@@ -74,6 +78,7 @@ export interface Finding
 /** A stable identifier for scripts and alerts. `docs/diagnose.md` lists all of them. */
 export type Cause = (typeof causes)[number]
 
+/** All cause identifiers, grouped by step. */
 export const causes = [
   // address
   "no-pools",

@@ -24,6 +24,7 @@ export const notAnswering = (address: string, leader: string): FailureSummary =>
   reasons: `${leader} gets the ${protocolOf(address)} requests and does not answer them`,
 })
 
+/** Returns the protocol that resolves the address: ARP for IPv4, NDP for IPv6. */
 export const protocolOf = (address: string): "ARP" | "NDP" => (address.includes(":") ? "NDP" : "ARP")
 
 /** Formats the summary line of a broken Service. */

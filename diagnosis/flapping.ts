@@ -7,9 +7,9 @@ import { addressesOf, list, plural } from "./words.ts"
 
 /** How far back disruptions count. */
 export const recentMs = 5 * 60_000
-/** A fail-over or a roll-out moves an address away from a node once or twice. */
+/** Number of disruptions that count as flapping. A normal fail-over or rollout causes one or two. */
 const minRepeats = 3
-/** How long a repetition may be overdue. Controllers back off after conflicts, so their writes are irregular. */
+/** Extra time to wait for the next disruption before a series counts as ended. Competing controllers write irregularly. */
 const graceMs = (kind: Disruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
 /** Disruptions of one kind, source and reason. */

@@ -50,11 +50,12 @@ export interface DiagnosisInput {
   readonly client?: Ip
 }
 
+/** The controller's decision for a Service, or the reason why it makes none. */
 export type Allocation =
   /** The decision that the controller would make now. */
   | { readonly kind: "decided"; readonly verdict: AllocationVerdict }
   | { readonly kind: "other-class"; readonly serviceClass: string }
-  /** No pool is valid; each text names its object. */
+  /** The pool configuration is invalid. Each error message names its object. */
   | { readonly kind: "no-valid-pools"; readonly errors: readonly string[] }
 
 /** The nodes that announce one Service, and their decisions. */
@@ -83,7 +84,8 @@ export interface Disruption {
   readonly agoMs: number
 }
 
+/** The results of the probes, or the reason why none were run. */
 export type NetworkEvidence =
   | { readonly kind: "probed"; readonly observations: readonly Observations[] }
-  /** Nothing was probed, for the reason in `because`. */
+  /** Nothing was probed, and `reasons` says why. */
   | { readonly kind: "skipped"; readonly reasons: string }

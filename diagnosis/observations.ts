@@ -26,20 +26,23 @@ export interface ProbeTargets {
   readonly nextHop?: string
 }
 
+/** One entry of a Service's `spec.ports`. */
 export interface ServicePort {
   /** `TCP`, `UDP` or `SCTP`. */
   readonly protocol: string
   readonly port: number
 }
 
+/** The name of a probe that a speaker can run. */
 export type ProbeName = keyof ProbeValues
 
 /** The observation of a probe, or the error that prevented it. */
 export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: ProbeError }
 
+/** The reason why a probe has no result. */
 export interface ProbeError {
   readonly reason: ProbeErrorReason
-  /** A clause for users. */
+  /** A description for users, without a final period. */
   readonly reasons: string
 }
 
@@ -74,15 +77,17 @@ export interface ProbeValues {
   readonly sessions: SessionsObservation
 }
 
+/** The result of the probe `interfaces`. */
 export interface InterfacesObservation {
-  /** Those on which this speaker can announce, those that are named, and those in the subnet of a Service address. */
+  /** The interfaces that can announce, that the request names, or that are in the subnet of a Service address. */
   readonly interfaces: readonly ObservedInterface[]
   /** The neighbor entries on these interfaces. */
   readonly neighbours: readonly ObservedNeighbor[]
-  /** The number of entries beyond the limit. */
+  /** The number of neighbor entries that were omitted because of the size limit. */
   readonly neighboursLeftOut: number
 }
 
+/** The state and settings of one network interface of a node. */
 export interface ObservedInterface {
   readonly name: string
   /** Empty for an interface without a MAC, such as `lo`. */
@@ -95,7 +100,7 @@ export interface ObservedInterface {
   readonly restriction?: "excluded" | "down" | "has-master" | "no-arp" | "no-broadcast" | "no-link-local"
   /** The bridge, bond or VRF that it is a port of. */
   readonly master?: string
-  /** `192.0.2.12/24`; at most 32 of them. */
+  /** At most 32 addresses with prefix length, such as `192.0.2.12/24`. */
   readonly addresses: readonly string[]
   /** The Service addresses that are assigned to the interface. */
   readonly serviceAddresses: readonly string[]
@@ -103,10 +108,11 @@ export interface ObservedInterface {
   readonly arpIgnore: number
   readonly arpAnnounce: number
   readonly rpFilter: number
-  /** Set for all interfaces, or for this one. */
+  /** True if `proxy_arp` is on for this interface or for all. */
   readonly proxyArp: boolean
 }
 
+/** An entry of the kernel's ARP or NDP cache. */
 export interface ObservedNeighbor {
   readonly address: string
   readonly interface: string
@@ -134,12 +140,14 @@ export interface ResolutionObservation {
   readonly forNodeAddress?: NeighborExchange & { readonly address: string }
 }
 
+/** The ARP or NDP requests of one attempt, and their replies. */
 export interface NeighborExchange {
   readonly requestsSent: number
   /** In order of arrival. */
   readonly replies: readonly ObservedReply[]
 }
 
+/** An ARP reply or a Neighbor Advertisement. */
 export interface ObservedReply {
   readonly mac: string
   /** The node that has this MAC, if gossip knows it. */
@@ -204,13 +212,14 @@ export interface PortObservation extends Omit<ConnectionAttempt, "outcome">, Ser
   readonly outcome: ConnectionAttempt["outcome"] | "looped-back" | "no-source"
 }
 
-/** The same probe, sent to a router that has a BGP session with this node. */
+/** A port probe that was sent through a router that has a BGP session with this node. */
 export interface RouterObservation extends PortObservation {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly router: string
 }
 
+/** The result of the probe `returnPath`. */
 export interface ReturnPathObservation {
   /** One entry for each interface on which the Service's traffic can arrive. */
   readonly arriving: readonly IngressInterface[]
@@ -220,15 +229,17 @@ export interface ReturnPathObservation {
   readonly reversePathDropsNow: number
 }
 
+/** An interface on which client traffic can arrive, with the return route for each source prefix. */
 export interface IngressInterface {
   readonly interface: string
   readonly rpFilter: number
   /** IPv4 prefixes, the longest first, so the first match applies. */
   readonly sources: readonly SourceRoute[]
-  /** The number of routes beyond the limit. */
+  /** The number of routes that were omitted because of the size limit. */
   readonly sourcesLeftOut: number
 }
 
+/** How a node treats packets from one source prefix, and how it routes the replies. */
 export interface SourceRoute {
   /** A route of this node, as `203.0.113.0/30`, or `0.0.0.0/0`. */
   readonly prefix: string
@@ -239,12 +250,14 @@ export interface SourceRoute {
   readonly gateway?: string
 }
 
+/** The result of the probe `endpoints`. */
 export interface EndpointsObservation {
   readonly endpoints: readonly ObservedEndpoint[]
   /** The number of endpoint ports beyond the probe limit. */
   readonly leftOut: number
 }
 
+/** The result of connecting to one TCP port of an endpoint. */
 export interface ObservedEndpoint extends ConnectionAttempt {
   readonly address: string
   readonly port: number
@@ -254,12 +267,14 @@ export interface ObservedEndpoint extends ConnectionAttempt {
   readonly ready: boolean
 }
 
+/** The result of the probe `sessions`. */
 export interface SessionsObservation {
   readonly sessions: readonly ObservedSession[]
   /** Segments that this node dropped on TCP connections since it started, by the kernel's name, as `TCPMD5Failure`. */
   readonly dropped: Readonly<Record<string, number>>
 }
 
+/** The state of one BGP session of a speaker. */
 export interface ObservedSession {
   /** The name of the BGPPeer. */
   readonly peer: string

@@ -17,10 +17,11 @@ export interface ProbePlan {
   readonly probeNames: ReadonlyMap<string, readonly ProbeName[]>
 }
 
-/** A node does not receive its own requests, so it takes two to find every node that answers. */
+/** Number of nodes that send ARP and NDP requests. One is not enough, because a node does not answer its own. */
 const resolverCount = 2
 const maxEndpointNodes = 3
 
+/** Selects the nodes that probe a Service, and the probes that each of them runs. */
 export function planProbes(input: DiagnosisInput): ProbePlan {
   const { announced, endpoints, sessions = [], silentSpeakers } = input
   const speakers = input.speakers.filter((node) => !silentSpeakers.has(node))

@@ -3,7 +3,7 @@ import type { Cause } from "./diagnosis.ts"
 import type { FailureSummary } from "./first-line.ts"
 import { silentAt } from "./words.ts"
 
-/** Why there is no BGP session. `because` follows "the BGP session to router (192.0.2.1) is down, ", and is empty if the cause is unknown. */
+/** The cause of a failed BGP session. `reasons` is a clause such as "because the hold timer expired", or empty if unknown. */
 export interface SessionCause<Known extends Cause = Cause> {
   readonly cause: Known
   readonly certainty?: "probable"
@@ -30,12 +30,13 @@ interface FailedSession {
   readonly lastError?: string
 }
 
-/** The first line for a Service without a BGP session. The cause comes from the last error alone, without a test connection. */
+/** Builds the summary line for a Service without a BGP session. The cause is derived from the session's last error. */
 export const noSession = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
   effect: silentAt(addresses),
   reasons: withoutSession(session, byNotification(session) ?? byLastAttempt(session)),
 })
 
+/** Formats the clause "the BGP session to PEER is down", followed by the cause if it is known. */
 export const withoutSession = (
   { peer, address }: Pick<FailedSession, "peer" | "address">,
   { reasons }: SessionCause,

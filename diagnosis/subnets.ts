@@ -10,13 +10,14 @@ export function subnetOf(address: string, cidrs: readonly string[]): Prefix | un
   return ip && cidrs.flatMap((text) => parsePrefix(text) ?? []).find((prefix) => prefixContains(prefix, ip))
 }
 
+/** Returns true if two addresses or prefixes are both IPv4 or both IPv6. */
 export const isSameFamily = (a: string, b: string): boolean => a.includes(":") === b.includes(":")
 
 /** Returns the interfaces that a node reported. The list is empty if it did not report any. */
 export const interfacesOn = (input: DiagnosisInput, node: string): readonly ObservedInterface[] =>
   getObservation(input, node, "interfaces")?.interfaces ?? []
 
-/** Returns the node's interfaces in the subnet of the address. A host address, as on `kube-ipvs0`, is no subnet. */
+/** Returns the node's interfaces in the subnet of the address. Ignores /32 and /128 addresses, as on `kube-ipvs0`. */
 export const attachedTo = (input: DiagnosisInput, node: string, address: string): readonly ObservedInterface[] =>
   interfacesOn(input, node).filter(
     ({ addresses }) =>

@@ -34,12 +34,13 @@ function clusterWarnings({
   return warnings
 }
 
+/** Formats the warning about pairs of running speakers that cannot reach each other by gossip. */
 export const describeGossipCuts = (cuts: DiagnosisInput["gossipCuts"]): string =>
   `gossip is cut between running speakers (${list(cuts.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
 
 function sessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
   const down = sessions.filter(({ state }) => state !== "established")
-  // Without any session, a check has failed.
+  // If all sessions are down, a failed check already reports it.
   if (down.length === sessions.length) return []
   return [...Map.groupBy(down, ({ peer }) => peer)].map(
     ([peer, all]) =>

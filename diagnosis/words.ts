@@ -8,6 +8,7 @@ export function list(names: readonly string[], max = 4): string {
   return `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}`
 }
 
+/** Returns the addresses in the Service's status, without hostname entries. */
 export const addressesOf = ({ service }: Pick<DiagnosisInput, "service">): readonly string[] =>
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
@@ -49,4 +50,5 @@ export const silentAt = (addresses: readonly string[]): string => `does not answ
 export const settingOf = (interfaceName: string, name: string): string =>
   `net.ipv4.conf.${interfaceName.replaceAll(".", "/")}.${name}`
 
+/** Removes duplicates and keeps the order. */
 export const unique = <T>(all: readonly T[]): readonly T[] => [...new Set(all)]

@@ -65,7 +65,7 @@ function currentContextOf(file: string): string | undefined {
   }
 }
 
-/** `npm run cluster` uses the same directories. It does not count as a lab, because its daemons run in Pods. */
+/** Selects a lab's kubeconfig. `npm run cluster` has such a directory too, but is not a lab: its daemons run in Pods. */
 function selectLab(name: string) {
   const directory = labDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`

@@ -122,7 +122,7 @@ async function clusterDaemons(
       .filter(({ running }) => running)
       .map(({ pod }) => daemonOf(pod))
       .toSorted(byName),
-    missing: missing.map(({ name, component }) => `${name}: its ${component} does not run`),
+    missing: missing.map(({ name, component }) => `${name}: its ${component} is not running`),
   }
 }
 

@@ -24,6 +24,7 @@ export type DebugEndpoint =
 /** Returns the bearer token for capture and probes, if there is one. Rejects with a UserError if the user lacks the right. */
 export type TokenSource = () => Promise<string | undefined>
 
+/** The response of `GET /debug/actors`. */
 export interface ActorsResponse {
   /** Troupe's version. */
   readonly version?: string
@@ -93,7 +94,7 @@ export async function requestDrain(
 }
 
 /**
- * Has a speaker probe a Service.
+ * Requests probes of a Service from a speaker, and returns their results.
  * @throws {UserError} if the speaker refuses or does not respond.
  */
 export async function requestProbe(
@@ -119,11 +120,14 @@ export async function fetchCapture(at: DebugEndpoint, id: string, address: strin
   return JSON.parse(await sendRequest(at, "POST", `/debug/capture?${query.toString()}`)) as Captured
 }
 
+/** Selects entries of a daemon's history. */
 export interface HistoryFetchOptions {
+  /** Addresses, Services, nodes or BGPPeers to filter by. An empty list selects all entries. */
   readonly subjects: readonly string[]
   /** Includes the recorded inputs of decisions. */
   readonly facts?: boolean
   readonly sinceMs?: number
+  /** The continuation token `next` of an earlier response. */
   readonly after?: string
   /** How long to wait if there is no new entry. */
   readonly waitSeconds?: number
@@ -168,7 +172,7 @@ async function sendRequest(
   const location =
     stream === undefined
       ? { ...(typeof at === "string" ? { socketPath: at } : at), agent: false as const }
-      : // An agent would open its own connection.
+      : // An HTTP agent would open its own connection instead of using the forwarded one.
         { createConnection: () => stream, host: "localhost" }
   try {
     const headers = { connection: "close", ...(token && { authorization: `Bearer ${token}` }) }
@@ -199,7 +203,7 @@ function readResponse(name: string, options: http.RequestOptions): Promise<strin
       })
     })
     const giveUp = () => request.destroy(new Error("the request timed out"))
-    // A forwarded port is no socket and has no timeout of its own.
+    // A forwarded connection is not a socket, so the `timeout` option does not apply to it.
     const timer = setTimeout(giveUp, options.timeout).unref()
     request.on("timeout", giveUp).on("response", () => clearTimeout(timer))
     request.on("error", (error) => reject(new UserError(`no response from ${name}: ${describeSystemError(error)}`)))

@@ -5,7 +5,7 @@ import path from "node:path"
 /** Returns true if the name is safe in paths and in names of network namespaces. */
 export const isLabName = (text: string): boolean => /^[a-z][a-z0-9-]{0,30}$/.test(text)
 
-/** Overrides `labRoot`. */
+/** The environment variable that overrides `labRoot`. */
 export const labRootVariable = "TROUPE_LAB_ROOT"
 
 /** Returns the parent of this user's lab directories: /run if it is writable, otherwise a temporary directory. */

@@ -8,14 +8,14 @@ import { parseIp } from "../../protocols/ip.ts"
 import { listCollection } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"
 
-/** kubectl's -n, -A and -l. */
+/** The flags -n, -A and -l, with the same meaning as in kubectl. */
 export interface ServiceScope {
   readonly namespace?: string
   readonly allNamespaces?: boolean
   readonly selector?: string
 }
 
-/** Returns `namespace/name`. */
+/** Returns the `namespace/name` of a Service object. */
 export function serviceKeyOf(service: JsonObject): string {
   const { namespace, name } = objectAt(service, "metadata")
   return `${textOf(namespace) || "default"}/${textOf(name)}`
@@ -71,7 +71,11 @@ export function selectServices(
   throw new UserError(`Service ${key ?? name} not found.${hint}`)
 }
 
-/** Like `selectServices`, from a cluster. Lists only one namespace where that is enough, which needs fewer rights. */
+/**
+ * Lists the Services of a cluster and applies `selectServices`. Lists only one namespace if possible, which needs fewer
+ * rights.
+ * @throws {UserError} if the list fails, or `name` matches no Service.
+ */
 export async function fetchServices(
   cluster: Cluster,
   name: string | undefined,
@@ -86,7 +90,7 @@ export async function fetchServices(
   return selectServices(listed.objects, name, scope, defaultNamespace)
 }
 
-/** Returns undefined if the name can match more than one Service. */
+/** Returns the `namespace/name` of a named Service, or undefined if the name can match more than one. */
 function exactKey(
   name: string,
   { namespace, allNamespaces }: ServiceScope,

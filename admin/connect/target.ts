@@ -8,16 +8,17 @@ export const typeNames = {
   node: ["nodes", "node", "no"],
 } as const
 
+/** A resource type that a command can take as an argument. */
 export type ResourceType = keyof typeof typeNames
 
-/** What the arguments of a command name. Both fields are absent if there are no arguments. */
+/** The resource that a command's arguments select. Both fields are absent if there are no arguments. */
 export interface Target {
   readonly type?: ResourceType
   /** NAME, NAMESPACE/NAME or an IP address. */
   readonly name?: string
 }
 
-/** Returns undefined if the word is not a resource type. */
+/** Parses a spelling such as `svc`. Returns undefined if the word is not a resource type. */
 export const resourceTypeOf = (word: string): ResourceType | undefined =>
   (Object.keys(typeNames) as ResourceType[]).find((type) => typeNames[type].some((name) => name === word.toLowerCase()))
 

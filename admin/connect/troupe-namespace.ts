@@ -6,6 +6,7 @@ import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, withCluster } from "./cluster.ts"
 import { selectDaemonPods } from "./pods.ts"
 
+/** The namespace of the manifests, which is the same as MetalLB's. */
 export const defaultTroupeNamespace = "metallb-system"
 
 const daemonSets: Collection = {

@@ -12,6 +12,7 @@ import { gather } from "./gather.ts"
 import { buildDiagnosisIndex } from "./diagnosis-index.ts"
 import { Prober } from "./prober.ts"
 
+/** Selects the cluster and the Services to diagnose, and controls the probes. */
 export interface DiagnoseRequest extends ClusterOptions {
   /** The namespace of the Services. */
   readonly namespace?: string

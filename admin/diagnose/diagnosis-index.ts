@@ -140,7 +140,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   }
 }
 
-/** Leaves out nodes on which no Pod of a speaker is ready. After an update, the old Pod may still be listed beside the new one. */
+/** Removes the nodes without a ready speaker Pod. During a rollout, a node can have both an old and a new Pod. */
 function readySpeakers(speakers: ClusterFacts["speakers"], objects: ObjectSet): ClusterFacts["speakers"] {
   if (speakers === "off") return speakers
   const ready = new Set(

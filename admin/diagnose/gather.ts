@@ -16,7 +16,7 @@ import { reportedStatusCollections } from "../manifests/reported-status.ts"
 import { readStatuses } from "../status/read.ts"
 import type { ClusterState } from "./diagnosis-index.ts"
 
-/** So many speakers report their decisions for all Services. Those of the others are computed from the objects. */
+/** Number of speakers that are queried for all their decisions. The decisions of the others are computed locally. */
 const maxFullStatuses = 8
 
 export interface GatherRequest {
@@ -28,6 +28,7 @@ export interface GatherRequest {
   readonly service?: ServiceKey | undefined
 }
 
+/** The state of a cluster, with the speakers that can run probes and the sources that could not be read. */
 export interface GatheredCluster extends ClusterState {
   readonly speakers: readonly Daemon[]
   /** Describes each daemon whose Pod is not running. */

@@ -20,8 +20,8 @@ export function gossipCutsIn(statuses: readonly SpeakerStatus[]): DiagnosisInput
 }
 
 /**
- * Replaces the elected node by the one that answers now. They differ after a fast fail-over, and while gossip is cut. Of several
- * nodes that claim the address, the one in the larger partition is taken.
+ * Replaces the elected node with the one that answers ARP and NDP now. They differ after a fail-over by heartbeats, and
+ * during a gossip partition. If several nodes claim the address, selects the one in the larger partition.
  */
 export function withActualLeader(
   announced: ServiceAnnouncers,

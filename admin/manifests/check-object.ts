@@ -6,6 +6,7 @@ import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.
 import { definitions } from "../../kubernetes/resources/definitions.ts"
 import { idOf, isMetalLBResource, metallbGroup } from "./objects.ts"
 
+/** An error or warning about one field of an object. */
 export interface ObjectError {
   /** `spec.addresses[0]`; empty for the object itself. */
   readonly path: string
@@ -35,7 +36,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
   const { apiVersion, kind } = object
   const found = definitions.find(({ spec }) => spec.names.kind === kind)
   if (found === undefined)
-    return failWith("kind", `no kind ${textOf(kind)} in ${metallbGroup}${removedKindHint(textOf(kind))}`)
+    return failWith("kind", `the group ${metallbGroup} has no kind ${textOf(kind)}${removedKindHint(textOf(kind))}`)
   const version = found.spec.versions.find(({ name }) => `${metallbGroup}/${name}` === apiVersion)
   if (version === undefined) {
     const known = found.spec.versions.map(({ name }) => `${metallbGroup}/${name}`).join(", ")
@@ -72,7 +73,7 @@ export const checkNamespace = (object: JsonObject, installNamespace: string): re
     : []
 
 const removedKindHint = (kind: string): string =>
-  kind === "AddressPool" ? ": it became IPAddressPool, with advertisements of their own" : ""
+  kind === "AddressPool" ? ". Use an IPAddressPool and an advertisement instead" : ""
 
 /** Checks that the name is an RFC 1123 subdomain. */
 function validateName(object: JsonObject): ObjectError[] {

@@ -105,12 +105,17 @@ export function checkManifests(
   }
   for (const manifest of manifests)
     if (isOldConfiguration(manifest)) {
-      const text =
-        "MetalLB's configuration before 0.13, which is no longer read. Convert it with troupe migrate configmap"
+      const text = "This format of MetalLB before 0.13 is no longer read. Convert it with troupe migrate configmap"
       findings.push(finding("warning", manifest, installNamespace, "", text))
     } else if (isBgpExtras(manifest, installNamespace) && mode !== "frr")
       findings.push(
-        finding("warning", manifest, installNamespace, "data.extras", "configuration for FRR: it does nothing here"),
+        finding(
+          "warning",
+          manifest,
+          installNamespace,
+          "data.extras",
+          "this FRR configuration has no effect in this BGP mode",
+        ),
       )
   return {
     valid: findings.every(({ severity }) => severity === "warning"),
@@ -141,7 +146,7 @@ function ofConfiguration(
   const [first, rest] = blamed?.file === undefined && second?.file !== undefined ? [second, blamed] : [blamed, second]
   const named = rest === undefined ? { ...object, name: other } : idOf(rest.object, installNamespace)
   const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.lineOf(specPath(field))}`
-  const both = `${text}\nthe other one is ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`
+  const both = `${text}\nit conflicts with ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`
   return finding(severity, first, installNamespace, field ?? "", both, object, specPath(field))
 }
 

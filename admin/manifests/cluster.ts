@@ -101,7 +101,6 @@ export async function listCollection(
   for (let page = 0; page < maxPages; page++) {
     const query = { limit: pageSize, continue: next, labelSelector, fieldSelector }
     const answer = await cluster.request({ verb: "list", path, resource, query, exact })
-    // A kind that is not installed has no objects.
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 404) return { objects }
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 403)
       return { resource, failure: `forbidden (missing right: ${listRight({ path, resource, apiVersion })})` }
@@ -111,7 +110,7 @@ export async function listCollection(
     next = textOf(objectAt(answer.value, "metadata")["continue"]) || undefined
     if (next === undefined) return { objects }
   }
-  return { resource, failure: `more than ${maxPages * pageSize}` }
+  return { resource, failure: `there are more than ${maxPages * pageSize} objects` }
 }
 
 /** Names the RBAC right to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */

@@ -1,6 +1,7 @@
 import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
 import type { ObjectSet } from "./objects.ts"
 
+/** The IP families of a cluster, primary first. */
 export type ClusterFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | "IPv6", "IPv4" | "IPv6"]
 
 /**

@@ -9,6 +9,7 @@ export interface ObjectId {
 }
 
 const clusterScoped = new Set(["Node", "Namespace", "ServiceCIDR"])
+/** The API group of MetalLB's custom resources. */
 export const metallbGroup = "metallb.io"
 
 /**

@@ -26,12 +26,14 @@ export interface Manifest {
   readonly lineOf: (path: string) => number
 }
 
+/** An error at a line of a file. Lines start at 1. */
 export interface FileError {
   readonly file: string
   readonly line: number
   readonly text: string
 }
 
+/** The objects that could be parsed, and the errors of the other documents. */
 export interface ParsedManifests {
   readonly manifests: readonly Manifest[]
   readonly errors: readonly FileError[]
@@ -79,7 +81,7 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
   const counter = new LineCounter()
   // Omit source excerpts from errors, because they may contain a password.
   const documents = parseAllDocuments(text, { lineCounter: counter, prettyErrors: false, merge: true, customTags })
-  // `[${RANGE}]` is not YAML before its substitution. `[$(RANGE)]` is, and still reads as a variable.
+  // `[${RANGE}]` is invalid YAML. Parse it as `[$(RANGE)]`, which is valid and is still recognized as a variable.
   const withoutBraces = text.replaceAll(/\$\{(\w[^{}\n]{0,200})\}/g, (_, inner: string) => `$(${inner})`)
   if (withoutBraces !== text && documents.some(({ errors }) => errors.length > 0))
     return parseSource({ name: file, text: withoutBraces }, manifests, errors)
@@ -144,8 +146,8 @@ function addObject(file: string, value: unknown, lineOf: Lines, manifests: Manif
   const addError = (text: string) => void errors.push({ file, line: lineOf(""), text })
   if (!isObject(value)) return addError("the document is not an object")
   const { apiVersion, kind, items } = value
-  if (typeof kind !== "string" || kind === "") return addError("an object without kind")
-  if (typeof apiVersion !== "string" || apiVersion === "") return addError(`a ${kind} without apiVersion`)
+  if (typeof kind !== "string" || kind === "") return addError("the object has no kind")
+  if (typeof apiVersion !== "string" || apiVersion === "") return addError(`the ${kind} has no apiVersion`)
   if (kind.endsWith("List") && Array.isArray(items)) {
     for (const [index, item] of items.entries()) {
       // Items of a typed list inherit its kind and version.

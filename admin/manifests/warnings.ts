@@ -70,7 +70,7 @@ function* findUnknownAnnotations(
   for (const { name, annotations = {} } of all)
     for (const annotation of Object.keys(annotations)) {
       if (known.includes(annotation)) continue
-      const list = known.length === 0 ? "" : `; there are ${known.join(", ")}`
+      const list = known.length === 0 ? "" : `. Available: ${known.join(", ")}`
       const text = `a ${kind} has no annotation ${annotation}${list}`
       yield { object: { kind, name }, field: "metadata.annotations", text }
     }

@@ -3,8 +3,10 @@ import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announc
 import { describeServiceReason } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { bgpReasons, layer2Reasons } from "./announcements.ts"
+import { bgpReasonsOf, layer2ReasonsOf } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { unique } from "../../diagnosis/words.ts"
 
+/** The changes to the layer 2 node and the BGP routes of one Service. `changes` is false if there are none. */
 export interface AnnouncementChange {
   readonly changes: boolean
   readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }
@@ -22,6 +24,7 @@ export interface PlannedRoute {
   readonly nodes: readonly string[]
 }
 
+/** Compares the announcements of one Service before and after a change, and gives the reasons for each difference. */
 export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAnnouncers): AnnouncementChange {
   const starts = without(after.bgp, before.bgp)
   const stops = without(before.bgp, after.bgp)
@@ -39,7 +42,7 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
       stops: groupRoutes(stops),
       reasons: unique(
         [...changed].flatMap(
-          (node) => serviceReasons(after, node) ?? bgpReasons(after.verdicts.get(node)).map(describeBgpReason),
+          (node) => serviceReasons(after, node) ?? bgpReasonsOf(after.verdicts.get(node)).map(describeBgpReason),
         ),
       ),
     },
@@ -67,12 +70,12 @@ const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
 /** Returns the leader's reasons or, without a leader, each node's reasons for not announcing. */
 function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   const leader = after.layer2?.node
-  if (leader !== undefined) return layer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
+  if (leader !== undefined) return layer2ReasonsOf(after.verdicts.get(leader)).map(describeLayer2Reason)
   const describeKnown = (reason: Layer2Reason) =>
     reason.rule === "members-unknown" ? [] : [describeLayer2Reason(reason)]
   return unique(
     [...after.verdicts.keys()].flatMap(
-      (node) => serviceReasons(after, node) ?? layer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
+      (node) => serviceReasons(after, node) ?? layer2ReasonsOf(after.verdicts.get(node)).flatMap(describeKnown),
     ),
   )
 }
@@ -84,5 +87,3 @@ function serviceReasons({ verdicts }: ServiceAnnouncers, node: string): readonly
     ? undefined
     : verdict.reasons.map(describeServiceReason)
 }
-
-const unique = (texts: readonly string[]): readonly string[] => [...new Set(texts)]

@@ -1,4 +1,3 @@
-import type { BgpReason } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
@@ -19,10 +18,10 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterFacts } from "../manifests/facts.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
 
-/** The configuration that each node's speaker is expected to have active. */
+/** The configuration that each node's speaker is expected to use. */
 export interface ActiveConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, Snapshot>
-  /** Returns the other Services that hold an election together with a Service. */
+  /** Returns the other Services that share an address, and therefore a layer 2 election, with a Service. */
   readonly sharersOf: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
   /** The configuration without node filtering. Absent if none is valid. */
   readonly clusterWide?: Snapshot
@@ -207,8 +206,3 @@ const peersFor = (snapshot: Snapshot, node: NodeFacts | undefined): readonly str
 /** Filters peers by an advertisement's list. An empty list selects all. */
 const peersOf = (peers: readonly string[], named: readonly string[]): readonly string[] =>
   peers.filter((name) => named.length === 0 || named.includes(name))
-
-export const bgpReasons = (verdict: ServiceVerdict | undefined): readonly BgpReason[] =>
-  verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : []
-export const layer2Reasons = (verdict: ServiceVerdict | undefined): readonly Layer2Reason[] =>
-  verdict?.decision.kind === "considered" ? verdict.decision.layer2.reasons : []

@@ -71,6 +71,7 @@ interface ProtocolExplanation {
   readonly reasons: readonly string[]
 }
 
+/** The installation for which Services are explained. */
 export interface ExplainOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
@@ -311,7 +312,7 @@ function describeLayer2Reasons(verdict: ServiceVerdict, leads: boolean, leader: 
     ({ rule }) => rule !== "election" && (leader === undefined || rule !== "candidate-excluded"),
   )
   if (leads) return own.map(describeLayer2Reason)
-  return own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} leads`]
+  return own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} is elected`]
 }
 
 function describeBgpReasons(verdict: ServiceVerdict, peers: number): readonly string[] {

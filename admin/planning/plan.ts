@@ -310,7 +310,7 @@ function findOrderDependence(
     const [one, two] = [addressesOf(stepwise.facts(key)).join(", "), addressesOf(other.facts(key)).join(", ")]
     if (one === two) return []
     return [
-      `${key} gets ${one || "no address"} step by step, and ${two || "none"} when the controller sees all at once`,
+      `${key} gets ${one || "no address"} if the objects are applied one by one, and ${two || "none"} if they are applied together`,
     ]
   })
 }

@@ -2,7 +2,7 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { Check } from "../../diagnosis/summary.ts"
 import { list } from "../../diagnosis/words.ts"
 
-/** Checks what the speakers report about themselves. A problem that several share is one check. A drained node is no problem. */
+/** Checks the speakers' own status reports. Identical problems are merged into one check. A drain is not a failure. */
 export function speakerChecks(statuses: readonly SpeakerStatus[], silent: Iterable<string> = []): readonly Check[] {
   const problems = statuses.flatMap((status) => problemsOf(status).map((text) => ({ node: status.node, text })))
   return [

@@ -7,7 +7,9 @@ export function describeDrain({ node, ineligibleReason, services, routes, done }
   const state = ineligibleReason === undefined ? "announces" : done ? "announces nothing" : "hands over"
   const reason = ineligibleReason === undefined ? "it is not drained" : describeIneligibleReason(ineligibleReason)
   const rows = services.map((one) => [`  ${one.service}`, one.protocol, one.ips.join(", "), describe(one)])
-  const left = Object.entries(routes).map(([peer, count]) => `  peer ${peer} still has ${count} prefixes from here`)
+  const left = Object.entries(routes).map(
+    ([peer, count]) => `  peer ${peer} still has ${count} prefixes from this node`,
+  )
   return [`${node} ${state}: ${reason}`, ...(rows.length === 0 ? [] : [table(rows)]), ...left].join("\n")
 }
 

@@ -88,11 +88,11 @@ export function describeSpeaker(status: SpeakerStatus): string {
 
 function heartbeatRows(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
   const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
-    if (responsive.length === 0) return ["heartbeats", `${name}: no speaker answers, so gossip alone decides`]
+    if (responsive.length === 0) return ["heartbeats", `${name}: no speaker answers, so only gossip detects failures`]
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
     return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
   })
-  return rows.length > 0 ? rows : [["heartbeats", "none received, so gossip alone decides"]]
+  return rows.length > 0 ? rows : [["heartbeats", "none received, so only gossip detects failures"]]
 }
 
 function policiesText({ state, reason, claims }: PoliciesStatus): string {

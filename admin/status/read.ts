@@ -3,13 +3,14 @@ import { UserError } from "../../common/user-error.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { fetchSpeakerStatus } from "../connect/debug-client.ts"
 
+/** The statuses that could be read, and the errors for the other speakers. */
 export interface SpeakerStatuses {
   readonly answers: readonly { readonly daemon: Daemon; readonly status: SpeakerStatus }[]
   /** The error of each speaker that did not respond, by node. */
   readonly silent: ReadonlyMap<string, string>
 }
 
-/** Each request is a connection of its own through the API server. */
+/** Limits concurrent requests, because each needs its own connection through the API server. */
 const batchSize = 16
 
 /** Reads the status of each speaker. The answers are in the order of `speakers`. */

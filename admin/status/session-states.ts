@@ -42,4 +42,5 @@ export function describeSessionStates(states: readonly SessionStateFields[], now
   return [table([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
 }
 
+/** Returns true if the `bgpStatus` of a BGPSessionState is Established. */
 export const isUp = (bgpStatus: string): boolean => bgpStatus === "Established"

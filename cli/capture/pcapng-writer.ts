@@ -4,6 +4,7 @@ import { interfaceDescription, encodePacketBlock, sectionHeader } from "../../pr
 /** Speakers truncate frames to this length. */
 const maxFrameBytes = 2048
 
+/** A captured frame with the node that captured it. */
 export interface NodeFrame extends CapturedFrame {
   readonly node: string
 }

@@ -25,11 +25,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
   if (major === 1 && minor < oldestMinor)
     yield finding("first", `Kubernetes ${major}.${minor}`, `Troupe needs 1.${oldestMinor} or newer`)
   if (forbidden.length > 0)
-    yield finding(
-      "first",
-      "your rights",
-      `you may not ${forbidden.join(", ")}: install as an administrator of the cluster`,
-    )
+    yield finding("first", "your rights", `You may not ${forbidden.join(", ")}. Install as a cluster administrator.`)
   const level = textMap(
     objectAt(
       of("Namespace").find((one) => objectAt(one, "metadata")["name"] === installNamespace),
@@ -40,7 +36,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
     yield finding(
       "first",
       `Namespace ${installNamespace}`,
-      `its Pod Security level is ${level}, and speakers need the node's network`,
+      `its Pod Security level is ${level}, and speakers need hostNetwork`,
       `kubectl label --overwrite namespace ${installNamespace} ${podSecurity}=privileged`,
     )
   for (const node of of("Node")) {
@@ -52,7 +48,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
     yield finding(
       "different",
       name,
-      `no speaker runs there: it is ${textOf(operatingSystem)} on ${textOf(architecture)}`,
+      `The speaker does not support ${textOf(operatingSystem)} on ${textOf(architecture)}.`,
     )
   }
   const installed = detectInstallation(objects)

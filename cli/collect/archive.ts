@@ -4,6 +4,7 @@ import { pipeline } from "node:stream/promises"
 import { createGzip } from "node:zlib"
 import tar from "tar-stream"
 
+/** A compressed tar archive that is being written. */
 export interface Archive {
   /** Adds a file. Returns false if the size limit excludes it. */
   add(name: string, content: string): Promise<boolean>

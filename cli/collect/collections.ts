@@ -39,7 +39,7 @@ export function archivedCollections(namespace: string): readonly ArchivedCollect
     at("apps/v1", "deployments", "Deployment", true),
     at("apps/v1", "daemonsets", "DaemonSet", true),
     at("v1", "configmaps", "ConfigMap", true),
-    // Names, types and sizes. Read also because what they hold must not be anywhere else in the archive.
+    // Only names, types and sizes are archived. The values are read so that they can be removed from all other files.
     at("v1", "secrets", "Secret", true),
     at("coordination.k8s.io/v1", "leases", "Lease", true),
     at("v1", "events", "Event", true),

@@ -41,7 +41,7 @@ export interface DaemonFiles {
 /** Limits the status of one speaker to about 5 MB. */
 const maxStatusPages = 100
 
-/** Adds the further pages of a speaker's status as `status-2.json` and so on. Returns what is missing. */
+/** Adds the further pages of a speaker's status as `status-2.json` and so on. Returns an error if some are missing. */
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
@@ -54,7 +54,7 @@ async function addStatusPages(
     const answer =
       page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
-      return [`${name}: the status lacks the Services from ${next} on`]
+      return [`${name}: the status is incomplete, starting at Service ${next}`]
     files[`status-${page}.json`] = body = answer.body
   }
 }
@@ -73,7 +73,7 @@ export async function collectDaemon({ name, transports }: CollectTarget): Promis
         reached = false
         break
       }
-      // /readyz explains itself with 503. A 404 is normal for the controller's status and a disabled history.
+      // The body of a 503 from /readyz names the cause. A 404 is normal for the controller's status and a disabled history.
       if (result.status === 200 || path === "/readyz") files[file] = result.body
       else if (!(result.status === 404 && path.startsWith("/debug/")))
         gaps.push(`${name}: ${path} by ${transport.name}: HTTP ${result.status}`)
@@ -83,16 +83,19 @@ export async function collectDaemon({ name, transports }: CollectTarget): Promis
   return { files: {}, failures: failures.length > 0 ? failures : [`${name}: no connection is available`] }
 }
 
+/** Connects to a daemon's debug socket on this machine. */
 export const socketTransport = (socketPath: string): DebugTransport => ({
   name: `debug socket ${socketPath}`,
   get: (path) => request({ socketPath, path }),
 })
 
+/** Connects directly to a daemon's health port. */
 export const tcpTransport = (host: string, port: number): DebugTransport => ({
   name: `${host}:${port}`,
   get: (path) => request({ host, port, path }),
 })
 
+/** Connects to a Pod's health port by port forwarding, which needs `create pods/portforward`. */
 export const portForwardTransport = (
   cluster: Pick<Cluster, "forward">,
   namespace: string,
@@ -113,6 +116,7 @@ export const portForwardTransport = (
   },
 })
 
+/** Connects to a Pod's health port through the API server's proxy, which needs `get pods/proxy`. */
 export const proxyTransport = (
   cluster: Pick<Cluster, "open">,
   namespace: string,
@@ -145,7 +149,7 @@ function request(options: http.RequestOptions): Promise<DebugResult> {
     const failed = (error: Error) => resolve({ failure: error.message })
     const pending = http.get(
       {
-        // An agent would open its own connection.
+        // An HTTP agent would open its own connection instead of using the forwarded one.
         ...(options.createConnection === undefined && { agent: false }),
         ...options,
         headers: { connection: "close" },

@@ -6,7 +6,7 @@ import { createExplainer, type ExplainOptions } from "../../admin/planning/expla
 /** Maximum number of Services to explain. */
 const limit = 200
 
-/** `troupe explain` for each Service of type LoadBalancer, those without an address first. */
+/** Returns the output of `troupe explain` for each LoadBalancer Service, starting with those without an address. */
 export function explanations(
   all: readonly JsonObject[],
   options: ExplainOptions,

@@ -100,7 +100,7 @@ function walk(value: unknown, found: SecretListener): unknown {
   if (!isObject(value)) return value
   const variable = textOf(value["name"])
   const entries = Object.entries(value).map(([key, member]): [string, unknown] => {
-    // The annotations of the object itself, and of the Pods that a workload makes.
+    // This covers the object's own annotations and those of a Pod template.
     if (key === "annotations" && isObject(member)) return [key, redactAnnotations(member, found)]
     if ((key === "args" || key === "command") && Array.isArray(member)) return [key, redactArguments(member, found)]
     const secret = key === "value" ? isSecretName(variable) : isSecretName(key)
@@ -131,10 +131,10 @@ function redactArguments(values: readonly unknown[], found: SecretListener): rea
 
 const pem = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[\s\S]*?(?:-----END \1-----|$)/g
 const bearer = /\b((?:bearer|basic)\s+)([A-Za-z0-9._~+/=-]{8,})/gi
-/** `password: x`, `"token":"x"`, `secret=x`, also escaped within JSON, and YAML's block below it. */
+/** Matches `password: x`, `"token":"x"` and `secret=x`, also if escaped in JSON or followed by a YAML block scalar. */
 const assigned =
   /((?:password|passwd|passphrase|secret|secret[-_]?key|token|api[-_]?key|private[-_]?key|credentials?)\\?["']?[ \t]*[:=][ \t]*)([|>][+-]?[ \t]*\n(?:[ \t].*(?:\n|$))+|\\?"(?:[^"\\]|\\(?!").)*\\?"|'[^'\n]*'|[^\s"',;{}[\]]+)/gi
-/** FRR: `neighbor 192.0.2.1 password x`, `key-string x`. */
+/** Matches FRR's syntax: `neighbor 192.0.2.1 password x`, `key-string x`. */
 const routerSecret = /\b(neighbor\s{1,20}\S{1,100}\s{1,20}password\s{1,20}(?:[0-9]\s{1,20})?|key-string\s{1,20})(\S+)/gi
 const userInfo = /\b([a-z][a-z0-9+.-]{0,20}:\/\/[^\s/@:]{0,100}:)([^\s/@]{1,200})@/gi
 

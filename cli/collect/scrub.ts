@@ -7,8 +7,8 @@ const maxUncertainLength = 512
 const maxPerPrefix = 16
 
 /**
- * Removes known secrets from any text, also in base64, hexadecimal, URL and JSON encoding. It backs up `redact.ts`, and
- * scans each text once.
+ * Removes known secrets from any text, also in base64, hexadecimal, URL and JSON encoding. It catches copies that `redact.ts`
+ * does not recognize, and scans each text once.
  */
 export class Scrubber {
   /** Search strings by prefix, longest first. */
@@ -83,7 +83,7 @@ function base64Forms(bytes: Buffer): readonly string[] {
       .toString("base64")
       .replace(/={1,2}$/, "")
     const from = Math.ceil((offset * 8) / 6)
-    // The last character may hold bits of what follows.
+    // The last character may include bits of the following byte.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
     return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]

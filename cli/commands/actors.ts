@@ -11,7 +11,10 @@ export interface ActorsOptions extends DaemonOptions {
   readonly output: Output
 }
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe actors` and returns the exit code.
+ * @throws {UserError} if no daemon is found.
+ */
 export const actorsCommand = (options: ActorsOptions): Promise<number> =>
   withDaemons(options, async ({ daemons, missing }) => {
     const answers: Record<string, ActorsResponse> = {}
@@ -36,7 +39,10 @@ export const actorsCommand = (options: ActorsOptions): Promise<number> =>
     return silent.length > 0 ? exitCode.unknown : exitCode.ok
   })
 
-/** Crashes the actor `PATH` or `PROCESS:PATH`, and returns the exit code. */
+/**
+ * Crashes the actor `PATH` or `PROCESS:PATH`, and returns the exit code.
+ * @throws {UserError} if the actor is ambiguous or does not exist.
+ */
 export const killCommand = (target: string, options: DaemonOptions): Promise<number> =>
   withDaemons(options, async ({ daemons }) => {
     const [process, path] = target.startsWith("/") ? ["", target] : target.split(":", 2)

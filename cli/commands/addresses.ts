@@ -10,14 +10,20 @@ interface AddressesOptions extends ClusterOptions {
   readonly troupeNamespace: string
 }
 
-/** Runs `troupe addresses export` and returns the exit code. */
+/**
+ * Runs `troupe addresses export` and returns the exit code.
+ * @throws {UserError} if the cluster cannot be read.
+ */
 export async function exportCommand(options: AddressesOptions): Promise<number> {
   const records = await withCluster(options, (cluster) => exportAddresses(cluster, options.troupeNamespace))
   print(`# SERVICE ADDRESSES [RELEASED]\n${formatRecords(records)}`.trimEnd())
   return exitCode.ok
 }
 
-/** Runs `troupe addresses import` and returns the exit code. */
+/**
+ * Runs `troupe addresses import` and returns the exit code.
+ * @throws {UserError} if the file is invalid, or the cluster cannot be updated.
+ */
 export async function importCommand(options: AddressesOptions & { readonly filename: string }): Promise<number> {
   const [source] = await readSources([options.filename], false)
   const { name, text } = source ?? { name: options.filename, text: "" }

@@ -20,10 +20,13 @@ export interface CaptureOptions extends DaemonOptions, ServiceScope {
 }
 
 const pollIntervalMs = 500
-/** On a busy node the first answer may take long. */
+/** The capture ends if no speaker responds for this long. The first response from a busy node can be slow. */
 const responseTimeoutMs = 20_000
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe capture` and returns the exit code.
+ * @throws {UserError} if the target or a node is not found, or the output cannot be written.
+ */
 export async function captureCommand(target: Target, options: CaptureOptions): Promise<number> {
   const maxPackets = positive("--packets", options.packets)
   const seconds = options.seconds === undefined ? Number.POSITIVE_INFINITY : positive("--seconds", options.seconds)
@@ -84,7 +87,7 @@ function positive(option: string, text: string): number {
   return Number(text)
 }
 
-/** The file is opened when the first bytes arrive. So an older file stays if the capture cannot begin. */
+/** Returns a writer that opens the file on first use, so that a capture that fails to start overwrites nothing. */
 function writeTo(file: string | undefined): (bytes: Uint8Array) => void {
   if (file === undefined && process.stdout.isTTY)
     throw new UserError("The output is binary. Use -w FILE, or pipe it into `tcpdump -r -` or `wireshark -k -i -`")
@@ -113,7 +116,7 @@ function chosen(daemons: readonly Daemon[], nodes: string | undefined): readonly
   return speakers.filter(({ name }) => names.includes(name))
 }
 
-/** A name without a type is a BGPPeer if one exists, and otherwise a Service. */
+/** Resolves the target to an address. A name without a type is a BGPPeer if one exists, and otherwise a Service. */
 async function addressOf(
   { type, name }: Target,
   speakers: readonly Daemon[],

@@ -42,7 +42,10 @@ const created = [
   ["admissionregistration.k8s.io", "validatingwebhookconfigurations"],
 ] as const
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe check --pre` and returns the exit code.
+ * @throws {UserError} if the cluster cannot be read.
+ */
 export function checkCommand(options: CheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const [version, lists, denied] = await Promise.all([

@@ -23,10 +23,13 @@ interface Leftover {
 
 const isOurs = (name: unknown): boolean => textOf(name).startsWith(`${apiGroup}/`)
 const leaseName = "troupe-controller"
-/** A leader renews its Lease every few seconds, and empties it when it stops. */
+/** An older Lease has no running holder. The leader renews it every few seconds, and releases it when it stops. */
 const staleMs = 60_000
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe cleanup` and returns the exit code.
+ * @throws {UserError} if the cluster cannot be read, or Troupe is still running.
+ */
 export function cleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const left = await leftovers(cluster, options.troupeNamespace)
@@ -40,7 +43,7 @@ export function cleanupCommand({ yes = false, ...options }: CleanupOptions): Pro
       const gone = answer?.ok === false && answer.error.kind === "refused" && answer.error.status === 404
       if (answer?.ok === false && !gone) {
         failed++
-        printError(`troupe: ${subject} is still there: ${answer.error.message}`)
+        printError(`troupe: cannot remove ${subject}: ${answer.error.message}`)
       } else print(yes ? `removed: ${subject}` : subject)
     }
     if (!yes) print("\nNothing was changed. With --yes all of this is removed.")
@@ -77,11 +80,13 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
   const holder = held.find(isHeld)
   if (holder !== undefined)
     throw new UserError(
-      `Troupe's controller ${textOf(objectAt(holder, "spec")["holderIdentity"])} still runs: go back to MetalLB first`,
+      `Troupe's controller ${textOf(objectAt(holder, "spec")["holderIdentity"])} is still running. Go back to MetalLB or uninstall Troupe first.`,
     )
   const speakers = detectInstallation(await all(daemonSets))
   if (speakers?.isTroupe === true)
-    throw new UserError(`Troupe's speakers still run in ${speakers.namespace}: go back to MetalLB first`)
+    throw new UserError(
+      `Troupe's speakers are still running in ${speakers.namespace}. Go back to MetalLB or uninstall Troupe first.`,
+    )
   return [
     ...(await all(services)).flatMap(conditionsOf),
     ...(await all(nodes)).flatMap(taintsOf),
@@ -116,7 +121,7 @@ function conditionsOf(service: JsonObject): readonly Leftover[] {
         path: `/api/v1/namespaces/${textOf(namespace)}/services/${textOf(name)}/status`,
         resource: "services/status",
         contentType: "application/merge-patch+json",
-        // The resourceVersion protects concurrent changes.
+        // With the resourceVersion, the patch fails instead of overwriting a concurrent change.
         body: { metadata: { resourceVersion }, status: { conditions: all.filter((one) => !ours.includes(one)) } },
       },
     },

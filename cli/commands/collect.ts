@@ -50,7 +50,10 @@ interface CollectContext {
   readonly logLimitBytes: number
 }
 
-/** Writes the archive and returns the exit code. Missing parts do not fail the command. */
+/**
+ * Runs `troupe collect` and returns the exit code. Missing parts do not fail the command.
+ * @throws {UserError} if a flag is invalid, or the archive cannot be written.
+ */
 export async function collectCommand(options: CollectOptions): Promise<number> {
   const sinceSeconds = secondsOf(options.since)
   const logLimitBytes = mebibytes("--max-log-size", options.maxLogSize)
@@ -78,7 +81,7 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
   }
   const { files, bytes } = archive.counts()
   const gaps =
-    errors.length === 0 ? "" : `; ${plural(errors.length, "thing")} could not be collected, see errors.txt in it`
+    errors.length === 0 ? "" : `; ${plural(errors.length, "item")} could not be collected, see errors.txt in it`
   const size = `${(bytes / 1024 / 1024).toFixed(1)} MiB before compression`
   printError(`${toStdout ? "the archive" : file}: ${files} files, ${size}${gaps}`)
   return 0
@@ -250,7 +253,7 @@ function filesIn(directory: string, ending: string): readonly string[] {
   }
 }
 
-/** The speaker's health port is on the node's loopback: only port forwarding gets there. */
+/** A speaker's health port listens on the node's loopback address, so only port forwarding can reach it. */
 const daemonOf =
   (cluster: Cluster, namespace: string) =>
   ({ name, component, healthPort }: DaemonPod): CollectTarget => ({

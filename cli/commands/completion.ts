@@ -19,7 +19,10 @@ compdef _troupe troupe`,
   fish: "complete -c troupe -a '(troupe __complete (commandline -opc)[2..] (commandline -ct) 2>/dev/null)'",
 }
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe completion` and returns the exit code.
+ * @throws {UsageError} if the shell is unknown.
+ */
 export function completionCommand(shell: string): number {
   const script = Object.hasOwn(scripts, shell) ? scripts[shell] : undefined
   if (script === undefined)

@@ -25,7 +25,10 @@ export interface ConfigCheckOptions extends ClusterOptions {
   readonly output: Output
 }
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe config check` and returns the exit code.
+ * @throws {UserError} if the input cannot be read or contains nothing to check.
+ */
 export async function configCheckCommand(options: ConfigCheckOptions): Promise<number> {
   const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
   const parsed = await loadManifests(filename, recursive)

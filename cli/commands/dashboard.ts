@@ -10,7 +10,10 @@ export interface DashboardOptions extends ClusterOptions {
   readonly port: string
 }
 
-/** Serves the page until Ctrl-C; gives the exit code. */
+/**
+ * Serves the page until Ctrl-C, and returns the exit code.
+ * @throws {UserError} if the port is invalid or in use, or the cluster is unreachable.
+ */
 export async function dashboardCommand(options: DashboardOptions): Promise<number> {
   const port = Number(options.port)
   if (!Number.isInteger(port) || port < 0 || port > 65_535)

@@ -12,7 +12,10 @@ export interface DiagnoseOptions extends DiagnoseRequest, Partial<WaitOptions> {
   readonly output: Output
 }
 
-/** Runs `troupe diagnose` and returns the exit code. */
+/**
+ * Runs `troupe diagnose` and returns the exit code.
+ * @throws {UserError} if the cluster cannot be read, or the Service does not exist.
+ */
 export async function diagnoseCommand(name: string | undefined, options: DiagnoseOptions): Promise<number> {
   const { output, verbose = false, timeout } = options
   const signal =
@@ -21,7 +24,7 @@ export async function diagnoseCommand(name: string | undefined, options: Diagnos
   async function attempt() {
     const earlier = new Map(found.map((one) => [one.service, one]))
     const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)
-    // An attempt that the timeout cut short must not hide what the one before it found.
+    // If the timeout interrupts an attempt, keep the results of the previous one.
     found = later.map((one) => (signal.aborted && one.state === "unknown" ? (earlier.get(one.service) ?? one) : one))
     return summarize(found.flatMap(({ checks }) => checks))
   }

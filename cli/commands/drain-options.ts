@@ -5,7 +5,7 @@ import { clusterScoped, daemonOptions, outputOption } from "../connect-options.t
 
 const codes = "Exit code: 0 done, or started without --wait; 2 timed out; 1 refused, or the speaker did not respond."
 
-/** A single word is a name, even if it is `node`. */
+/** Returns the node that the arguments name. A single argument is a name, even if it is the word `node`. */
 const nodeIn = (words: readonly string[]): string | undefined => parseTarget(words, ["node"]).name ?? words[0]
 
 /** Adds `troupe drain` and `troupe undrain`. */

@@ -23,7 +23,7 @@ export async function taintForDrain(cluster: Pick<Cluster, "request">, node: str
       ...at,
       contentType: "application/merge-patch+json",
       body: {
-        // The resourceVersion protects concurrent changes.
+        // With the resourceVersion, the patch fails instead of overwriting a concurrent change.
         metadata: { resourceVersion },
         spec: { taints: drained ? [...others, { key: drainTaint, effect: "NoSchedule" }] : others },
       },

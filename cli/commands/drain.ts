@@ -21,7 +21,10 @@ export interface DrainOptions extends DaemonOptions, WaitOptions {
 
 const pollMs = 100
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe drain` or `troupe undrain`, and returns the exit code.
+ * @throws {UserError} if the node is ambiguous, its speaker does not respond, or the drain is refused.
+ */
 export async function drainCommand(named: string | undefined, options: DrainOptions): Promise<number> {
   const timeoutMs = timeoutMsOf(options)
   if (named !== undefined && options.node !== undefined && named !== options.node)

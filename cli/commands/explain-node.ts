@@ -11,7 +11,10 @@ export interface ExplainNodeOptions extends DaemonOptions {
   readonly output: Output
 }
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe explain node` and returns the exit code.
+ * @throws {UserError} if no controller responds, or the node does not exist.
+ */
 export async function explainNodeCommand(name: string, options: ExplainNodeOptions): Promise<number> {
   const status = await withDaemons(options, async ({ daemons }) => {
     const controllers = daemons.filter(({ component }) => component === "controller")

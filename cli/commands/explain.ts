@@ -33,7 +33,10 @@ interface SpeakerReport {
   readonly sessions: readonly string[]
 }
 
-/** Explains the Services that the name and the options select. Returns the exit code. */
+/**
+ * Runs `troupe explain` for the selected Services, and returns the exit code.
+ * @throws {UserError} if the cluster cannot be read, or no Service matches.
+ */
 export async function explainServiceCommand(name: string | undefined, options: ExplainCommandOptions): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
   const present = await readCurrentObjects(options, installNamespace, reportedStatusCollections(installNamespace))
@@ -135,6 +138,7 @@ type FullExplanation = Explanation & {
   readonly live?: readonly (SpeakerReport | SpeakerError)[]
 }
 
+/** Formats the explanation of one Service as text. */
 export function describeExplanation(explanation: FullExplanation): string {
   const {
     problem,

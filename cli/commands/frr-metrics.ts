@@ -22,6 +22,10 @@ interface FrrMetricsOptions {
   readonly kubeconfig?: string
 }
 
+/**
+ * Serves FRR's metrics until SIGTERM or SIGINT, and returns the exit code.
+ * @throws {UserError} if a flag or the kubeconfig is invalid.
+ */
 export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<number> {
   const port = Number(options.metricsPort)
   if (!(Number.isInteger(port) && port >= 0 && port < 65_536))

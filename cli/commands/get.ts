@@ -28,7 +28,10 @@ export interface GetOptions extends ClusterOptions, ServiceScope {
 
 const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
 
-/** Prints a list of resources. Returns the exit code. */
+/**
+ * Runs `troupe get` and returns the exit code.
+ * @throws {UserError} if the type is unknown, the list fails, or the name is not found.
+ */
 export function getCommand(words: readonly string[], options: GetOptions): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
   const { type: named, name } = parseTarget(words, types)
@@ -87,7 +90,7 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
   })
 }
 
-/** Reads the resources to list, which is required, and the related ones, which is not. `readErrors` is by kind. */
+/** Reads the requested resources and related ones. Errors for related ones are returned in `readErrors`, by kind. */
 async function read(cluster: Cluster, type: ResourceType, name: string | undefined, options: GetOptions) {
   const { troupeNamespace: installNamespace, selector = "" } = options
   const { pools, peers } = configurationCollections(installNamespace)

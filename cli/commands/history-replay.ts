@@ -15,7 +15,10 @@ interface ReplayOptions extends DaemonOptions {
   readonly output: Output
 }
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe history replay` and returns the exit code.
+ * @throws {UserError} if a recording cannot be read.
+ */
 export async function historyReplayCommand(files: readonly string[], options: ReplayOptions): Promise<number> {
   const { recordings, silent } =
     files.length > 0 ? { recordings: files.map(readRecording), silent: [] } : await fetchRecordings(options)

@@ -23,7 +23,10 @@ export interface HistoryOptions extends DaemonOptions, ServiceScope {
   readonly output: Output
 }
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe history` and returns the exit code.
+ * @throws {UserError} if a flag is invalid, or no daemon is found.
+ */
 export async function historyCommand(target: Target, options: HistoryOptions): Promise<number> {
   if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)

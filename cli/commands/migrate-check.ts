@@ -26,7 +26,10 @@ const everywhere = (apiVersion: string, resource: string, kind: string): Collect
   apiVersion,
 })
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe migrate check` and returns the exit code.
+ * @throws {UserError} if the cluster cannot be read.
+ */
 export function migrateCheckCommand(options: MigrateCheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const objects: JsonObject[] = []
@@ -35,7 +38,7 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
         if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
         else objects.push(...found.objects)
     }
-    // It may be in another namespace than people think.
+    // List workloads in all namespaces, because MetalLB may not run in the expected one.
     await read([
       everywhere("apps/v1", "daemonsets", "DaemonSet"),
       everywhere("apps/v1", "deployments", "Deployment"),
@@ -83,7 +86,9 @@ export function describeMigration({ installed, findings, ready, next }: Migratio
   }
   lines.push(
     "",
-    ready ? "Nothing was changed. The next command:" : "Nothing was changed. When that is settled:",
+    ready
+      ? "Nothing was changed. The next command:"
+      : "Nothing was changed. After you have resolved the findings above:",
     next.replace(/^/gm, "  "),
   )
   return lines.join("\n")

@@ -12,7 +12,10 @@ export interface MigrateOptions {
   readonly out?: string
 }
 
-/** Runs the command and returns its exit code. */
+/**
+ * Runs `troupe migrate configmap` and returns the exit code.
+ * @throws {UserError} if the input cannot be read or converted.
+ */
 export async function migrateConfigMapCommand(options: MigrateOptions): Promise<number> {
   const [source] = await readSources([options.filename], false)
   const migrated = migrateConfigMap(source?.text ?? "", options.onlyData ?? false)
@@ -25,7 +28,9 @@ export async function migrateConfigMapCommand(options: MigrateOptions): Promise<
   return exitCode.ok
 }
 
-/** As Kubernetes' tools write YAML: keys in order, lists not indented, strings quoted where YAML 1.1 would misread them. */
+/**
+ * Formats resources as Kubernetes' tools do: with sorted keys, unindented lists, and quotes where YAML 1.1 needs them.
+ */
 export function resourcesYaml(resources: readonly JsonObject[]): string {
   const style = { sortMapEntries: true, indentSeq: false, lineWidth: 0, aliasDuplicateObjects: false } as const
   const documents = resources.map((one) => `${stringify(one, { ...style, version: "1.1" })}---\n`)

@@ -14,6 +14,7 @@ import { isStructured, printStructured } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
 
+/** Selects a cluster, or with `state` files that contain its objects. */
 export interface StateOptions extends ClusterOptions {
   readonly state?: readonly string[]
 }
@@ -29,7 +30,10 @@ export interface PlanCommandOptions extends StateOptions {
   readonly output: Output
 }
 
-/** Runs `troupe plan` and returns the exit code. */
+/**
+ * Runs `troupe plan` and returns the exit code.
+ * @throws {UserError} if the files are unreadable, empty or not rendered, or the cluster cannot be read.
+ */
 export async function planCommand(options: PlanCommandOptions): Promise<number> {
   const { output } = options
   const files = await loadManifests(options.filename, options.recursive ?? false)
@@ -95,6 +99,7 @@ export async function readCurrentObjects(
   return { objects: objectSet(objects, installNamespace), namespace, warnings }
 }
 
+/** The objects of a cluster, with the errors of optional lists in `warnings`. */
 export interface CurrentObjects {
   readonly objects: ObjectSet
   /** The default namespace for Services. */

@@ -92,7 +92,10 @@ async function waitUntilHealthy(
   if (options.wait === true) await repeatUntilOk(options, isHealthy, Boolean)
 }
 
-/** Runs `troupe status` and returns the exit code. */
+/**
+ * Runs `troupe status` and returns the exit code.
+ * @throws {UserError} if no speaker responds.
+ */
 export async function statusCommand(options: StatusOptions): Promise<number> {
   const read = (await isWholeCluster(options)) ? clusterReport : speakerReport
   await waitUntilHealthy(options, read)
@@ -130,6 +133,10 @@ async function showSpeakers(
   )
 }
 
+/**
+ * Runs `troupe status layer2` and returns the exit code.
+ * @throws {UserError} if no speaker responds.
+ */
 export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
   showSpeakers(
     options,
@@ -160,6 +167,10 @@ export interface StatusBgpOptions extends StatusOptions {
   readonly troupeNamespace: string
 }
 
+/**
+ * Runs `troupe status bgp` and returns the exit code.
+ * @throws {UserError} if no speaker responds, or none has a session with `peer`.
+ */
 export async function statusBgpCommand(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
   if (options.objects === true) return statusBgpByObjects(peer, options)
   if (options.routes === true && peer === undefined)

@@ -18,11 +18,11 @@ export interface VersionOptions extends DaemonOptions {
 interface Running {
   readonly component: string
   readonly version: string
-  /** Nodes of speakers, Pods of controllers. */
+  /** Node names for speakers, and Pod names for controllers. */
   readonly locations: readonly string[]
 }
 
-/** Runs the command and returns its exit code. */
+/** Runs `troupe version` and returns the exit code. */
 export async function versionCommand(options: VersionOptions): Promise<number> {
   const errors: string[] = []
   const daemons = options.client !== true && (await hasTarget(options)) ? await running(options, errors) : []

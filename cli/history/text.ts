@@ -4,6 +4,7 @@ import { describeEntry, sourceNameOf } from "../../actors/history/describe.ts"
 import { table } from "../../admin/status/table.ts"
 import { formatLocalTime } from "./time.ts"
 
+/** Formats history entries as a table of local time, daemon and description. */
 export const formatEntries = (entries: readonly SourcedEntry[]): string =>
   table(entries.map((entry) => [formatLocalTime(entry.atMs), sourceNameOf(entry), describeEntry(entry)]))
 

@@ -9,7 +9,7 @@ import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { Settings } from "./settings.ts"
 import type { Workload } from "./workloads.ts"
 
-/** The cluster as the comparison of behavior needs it. */
+/** The input of `behaviorFindings`. */
 export interface BehaviorInput {
   readonly installed: DetectedInstallation
   readonly objects: readonly JsonObject[]

@@ -15,6 +15,7 @@ import { type Release, releaseIn } from "./release.ts"
 import { checkEnvironment } from "./environment.ts"
 import { valueFindings } from "./values.ts"
 
+/** The result of `troupe migrate check`. */
 export interface MigrationCheck {
   /** Absent if neither MetalLB nor Troupe is installed. */
   readonly installed?: DetectedInstallation
@@ -40,7 +41,7 @@ export function checkMigration(
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
   const release = typeof installed?.by === "object" ? releaseIn(objects, installed.by.release) : undefined
   const kept = keptFrr(release)
-  // The legacy kind has a finding of its own.
+  // `behaviorFindings` reports AddressPools, which Troupe does not read.
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => finding("unknown", "Cluster", failure)),
@@ -131,7 +132,7 @@ function* ofFrr(
       yield finding(
         "lost",
         `ConfigMap ${namespace}/${name}`,
-        "Only the FRR sidecar reads it. Set speaker.frr.enabled=true to keep that. Annotations of the BGPPeer replace most of it: docs/annotations.md",
+        "Only the FRR sidecar reads it. Set speaker.frr.enabled=true to keep that. BGPPeer annotations can replace most of it (docs/annotations.md).",
       )
   }
   const own = objects.filter(
@@ -142,7 +143,7 @@ function* ofFrr(
     yield finding(
       "lost",
       formatObjectId(idOf(object, "")),
-      "It has no effect without frr-k8s. Annotations of the BGPPeer replace most of it: docs/annotations.md",
+      "It has no effect without frr-k8s. BGPPeer annotations can replace most of it (docs/annotations.md).",
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
   if (!isOfChart || own.length === 0) return
@@ -155,7 +156,7 @@ function* ofFrr(
     yield finding(
       "first",
       `definitions of ${frrGroup}`,
-      "the upgrade can delete them, and with them every FRRConfiguration. Tell Helm to keep them",
+      "The upgrade can delete these CRDs and all FRRConfigurations. To keep them, run:",
       `kubectl annotate crd ${dropped.join(" ")} helm.sh/resource-policy=keep`,
     )
 }
@@ -170,7 +171,7 @@ function* ofConfiguration(
   const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, complete: true })
   for (const { severity, object = "configuration", field, text } of findings)
     if (severity === "error")
-      yield finding("first", object, `not valid: ${field === undefined ? "" : `${field}: `}${text}`)
+      yield finding("first", object, `Invalid. ${field === undefined ? "" : `${field}: `}${text}`)
     else if (object.startsWith("ConfigMap") && field === undefined) yield finding("lost", object, text)
   const counted = Map.groupBy(
     objects.filter((object) => isMetalLBResource(object) && object["kind"] !== undefined && !isReport(object)),
@@ -198,7 +199,7 @@ function* ofServices(
     yield finding(
       "different",
       `Service ${service}`,
-      `its address changes: ${addresses.before.join(", ") || "none"} → ${addresses.after.join(", ") || "none"}. ${addresses.reasons.join("; ")}`,
+      `Its address changes from ${addresses.before.join(", ") || "none"} to ${addresses.after.join(", ") || "none"}. ${addresses.reasons.join("; ")}`,
     )
   const staying = unchanged + services.length - moving.length
   if (staying > 0)
@@ -225,10 +226,10 @@ function nextStep(
       `Replace MetalLB's chart in charts/ with ${chart}.`,
       "Then upgrade your own chart as usual.",
     ].join("\n")
-  // The manifests have other names: they would be a second load balancer beside the first.
+  // Troupe's plain manifests use other object names than the chart, so applying them would start a second load balancer.
   if (by === "chart" || typeof by === "object")
     return `Replace MetalLB's chart with ${chart} where it is rendered.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"
-    ? "set two images of the operator: docs/from-metallb.md"
+    ? "Set the controller and speaker images in the operator (docs/from-metallb.md)."
     : `kubectl apply -f troupe-${version}.yaml`
 }

@@ -31,14 +31,14 @@ export function migrateConfigMap(text: string, onlyData: boolean): Result<Config
     const resources = convertToResources(section, installNamespace, names)
     const unknown = section.unread()
     if (resources.length === 0) {
-      const instead = unknown.length === 0 ? "" : `; there is only ${unknown.join(", ")}`
+      const instead = unknown.length === 0 ? "" : `, only the unknown keys ${unknown.join(", ")}`
       return err(`the configuration has no peers and no address-pools${instead}`)
     }
     const objects = objectSet(resources, installNamespace)
     // Reject duplicate names, because `kubectl apply` would keep only the last.
     const twice = resources.find((one) => objects.get(keyOfId(idOf(one, installNamespace))) !== one)
     if (twice)
-      return err(`two would become ${formatObjectId(idOf(twice, installNamespace))}: give one of them another name`)
+      return err(`two entries would become ${formatObjectId(idOf(twice, installNamespace))}. Rename one of them.`)
     const { configuration, unreadable } = clusterFacts(objects, installNamespace)
     const [refused] = unreadable
     if (refused) return err(`${refused.id.kind} ${refused.id.name}: ${refused.text}`)
@@ -65,7 +65,8 @@ function configOf(text: string): { readonly config: string; readonly namespace: 
   })
   const [only] = found
   if (only === undefined) throw new ConversionError("bad ConfigMap: no data")
-  if (found.length > 1) throw new ConversionError(`${found.length} ConfigMaps with a configuration: give one of them`)
+  if (found.length > 1)
+    throw new ConversionError(`${found.length} ConfigMaps have the key config. Pass only one of them.`)
   return only
 }
 

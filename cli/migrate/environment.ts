@@ -15,7 +15,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     yield finding(
       "first",
       "k3s ServiceLB",
-      "it serves the same Services, and the two fight for their addresses. Start the k3s servers with --disable=servicelb",
+      "It manages the same Services, and would overwrite their addresses. Start the k3s servers with --disable=servicelb",
     )
 
   const vip = [...of("DaemonSet"), ...of("Pod")].find((one) => containersOf(one).some(servesByKubeVip))
@@ -23,7 +23,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     yield finding(
       "first",
       `kube-vip, ${name(vip)}`,
-      "it serves the same Services, and the two fight for their addresses. Set its variable svc_enable to false",
+      "It manages the same Services, and would overwrite their addresses. Set its variable svc_enable to false",
     )
 
   const proxy = of("ConfigMap").find((one) => objectAt(one, "metadata")["name"] === "kube-proxy")
@@ -32,7 +32,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     yield finding(
       "first",
       "kube-proxy",
-      "it runs in IPVS mode without strictARP, so every node answers ARP for every address. Set ipvs.strictARP to true in ConfigMap kube-system/kube-proxy, and restart kube-proxy",
+      "It runs in IPVS mode without strictARP, so every node answers ARP for every address. Set ipvs.strictARP to true in ConfigMap kube-system/kube-proxy, and restart kube-proxy",
       "kubectl -n kube-system edit configmap kube-proxy",
     )
 
@@ -46,7 +46,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     yield finding(
       "different",
       `nodes at ${[...clouds].join(", ")}`,
-      "clouds do not pass on ARP for addresses that they have not assigned: layer 2 works there with neither program",
+      "Cloud networks drop ARP for addresses that they did not assign. Layer 2 mode works with neither MetalLB nor Troupe.",
     )
   const wireless = layer2.flatMap((one) =>
     listOf(objectAt(one, "spec")["interfaces"]).filter((each) => textOf(each).startsWith("wl")),
@@ -55,7 +55,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     yield finding(
       "different",
       `interface ${wireless.join(", ")}`,
-      "many access points drop ARP answers for other addresses than the station's own: layer 2 works there with neither program",
+      "Many Wi-Fi access points drop ARP replies for additional addresses. Layer 2 mode then works with neither MetalLB nor Troupe.",
     )
 }
 

@@ -5,11 +5,13 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
  * be compared.
  */
 export const impacts = ["first", "lost", "ignored", "different", "unknown", "same"] as const
+/** The category of a finding. */
 export type Impact = (typeof impacts)[number]
 
+/** One result of `troupe migrate check` or `troupe check --pre`. */
 export interface MigrationFinding {
   readonly impact: Impact
-  /** `ConfigMap metallb-system/bgpextras`, `value speaker.frr.enabled`. */
+  /** The subject, such as `ConfigMap metallb-system/bgpextras` or `value speaker.frr.enabled`. */
   readonly subject: string
   /** The explanation, in one or two sentences. */
   readonly text: string
@@ -17,5 +19,6 @@ export interface MigrationFinding {
   readonly command?: string
 }
 
+/** Builds a finding from its category, subject, explanation and optional remedy. */
 export const finding = (impact: Impact, subject: string, text: string, command?: string): MigrationFinding =>
   omitUndefined({ impact, subject, text, command })

@@ -1,7 +1,9 @@
 import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
 import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
 
+/** The two daemons, by their container names. */
 export const components = ["controller", "speaker"] as const
+/** The name of a daemon. */
 export type Component = (typeof components)[number]
 
 /** An installation of MetalLB or Troupe, as read from its workloads. */
@@ -9,7 +11,7 @@ export interface DetectedInstallation {
   readonly namespace: string
   /** The image's tag. */
   readonly version: string
-  /** It is Troupe already. */
+  /** True if the speakers already run Troupe's image. */
   readonly isTroupe: boolean
   /** The installation method. `chart` means that a tool such as Argo CD renders the chart without a Helm release. */
   readonly by: "manifests" | "operator" | "chart" | { readonly release: string }

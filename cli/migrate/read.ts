@@ -30,7 +30,7 @@ export class LegacySection {
   text(key: string): string {
     const value = this.#get(key)
     if (isAbsent(value)) return ""
-    if (typeof value !== "string") throw this.#must(key, "a text")
+    if (typeof value !== "string") throw this.#must(key, "a string")
     return value
   }
 
@@ -52,7 +52,7 @@ export class LegacySection {
 
   texts(key: string): readonly string[] {
     return this.#list(key).map((item) => {
-      if (typeof item !== "string") throw this.#must(key, "a list of texts")
+      if (typeof item !== "string") throw this.#must(key, "a list of strings")
       return item
     })
   }
@@ -70,7 +70,7 @@ export class LegacySection {
     if (!isObject(value)) throw this.#must(key, "a mapping")
     return Object.fromEntries(
       Object.entries(value).map(([name, one]) => {
-        if (typeof one !== "string") throw this.#must(`${key}.${name}`, "a text")
+        if (typeof one !== "string") throw this.#must(`${key}.${name}`, "a string")
         return [name, one]
       }),
     )

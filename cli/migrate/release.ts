@@ -18,7 +18,7 @@ export interface Release {
   readonly parentObjects: readonly JsonObject[]
 }
 
-// A Secret holds at most 1 MiB; what unpacks to far more is no release.
+/** Limits the decompressed size of a release. Its Secret holds at most 1 MiB. */
 const maxBytes = 64 * 1024 * 1024
 
 /** Reads the newest deployed revision from Helm's Secrets. Returns undefined if it is missing or has no speaker. */

@@ -74,7 +74,7 @@ function peerSpec(peer: LegacySection, names: NameSanitizer): JsonObject {
   }
 }
 
-/** RFC 4271 §4.2: 0, or at least three seconds. */
+/** Converts the hold time, which must be 0 or at least 3 s (RFC 4271 §4.2). */
 function holdTime(text: string): string {
   if (text === "") return "1m30s"
   const seconds = wholeSeconds("hold", text)

@@ -109,7 +109,7 @@ export function predictSettings(component: Component, chart?: ChartInput): Setti
   ])
 }
 
-/** Follows `templates/_names.tpl`. */
+/** Computes the chart's name prefix and speaker labels, as `templates/_names.tpl` does. */
 function namesOf(chart: ChartInput | undefined): { readonly prefix: string; readonly labels: string } {
   if (chart === undefined) return { prefix: "", labels: "app=metallb,component=speaker" }
   const { releaseName, chartName, values } = chart

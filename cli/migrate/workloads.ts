@@ -132,7 +132,7 @@ export function* podFindings(
       )
 }
 
-/** Leaves headroom above the 42 to 65 MB of docs/install.md. */
+/** The minimum memory limit of the controller, which uses 42 to 65 MB (docs/install.md). */
 const controllerMemoryMib = 96
 const unitBytes: Readonly<Record<string, number>> = {
   "": 1,

@@ -3,6 +3,7 @@ import { flag, integer, object } from "./schema.ts"
 const within = (minimum: number, maximum: number, description: string) =>
   integer({ format: "int32", minimum, maximum, description })
 
+/** The schema of a BFDProfile's `spec`. */
 export const bfdProfile = object("Timers and options of the BFD sessions that use this profile.", {
   detectMultiplier: within(2, 255, "Missed packets after which the session is down (RFC 5880 §6.8.4)."),
   echoInterval: within(10, 60_000, "Smallest interval between received echo packets, in milliseconds."),

@@ -1,9 +1,10 @@
 import { poolChoice, rule, selectors } from "./fields.ts"
 import { integer, list, object, text } from "./schema.ts"
 
+/** The schema of a BGPAdvertisement's `spec`. */
 export const bgpAdvertisement = object(
   {
-    description: "Which pools to announce by BGP, to whom and with which attributes.",
+    description: "The pools to announce by BGP, with the peers and the route attributes.",
     "x-kubernetes-validations": [
       rule(
         "!has(self.serviceSelectors) || self.serviceSelectors.size() == 0 || ((!has(self.aggregationLength) || self.aggregationLength == 32) && (!has(self.aggregationLengthV6) || self.aggregationLengthV6 == 128))",

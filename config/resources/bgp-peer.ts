@@ -4,11 +4,11 @@ import { choice, flag, integer, object, text } from "./schema.ts"
 const asn = (description: string, minimum = 0) =>
   integer({ format: "int64", minimum, maximum: 4_294_967_295, description })
 
-/** Version v1beta2. */
+/** The schema of a BGPPeer's `spec` in version v1beta2. */
 export const bgpPeer = object(
-  "The BGP router to talk to.",
+  "A BGP session that the selected nodes open to a router.",
   {
-    bfdProfile: text("BFDProfile to watch the session with. Absent: no BFD."),
+    bfdProfile: text("Name of the BFDProfile that monitors the session. If empty, BFD is off."),
     connectTime: text({
       description: "Delay before connecting again, as a duration of whole seconds.",
       "x-kubernetes-validations": [
@@ -30,14 +30,14 @@ export const bgpPeer = object(
     }),
     ebgpMultiHop: flag("The peer is more than one hop away."),
     enableGracefulRestart: flag({
-      description: "The peer keeps our routes while a session restarts (RFC 4724). Cannot be changed.",
+      description: "The peer keeps the node's routes while a session restarts (RFC 4724). Cannot be changed.",
       "x-kubernetes-validations": [rule("self == oldSelf", "EnableGracefulRestart cannot be changed after creation")],
     }),
     holdTime: text("BGP hold time to offer (RFC 4271), as a duration such as 90s."),
     interface: text("Instead of peerAddress: peer over this interface of the node, unnumbered (RFC 8950)."),
     keepaliveTime: text("BGP keepalive interval, as a duration such as 30s."),
     localASN: asn("AS number to show to this peer instead of myASN.", 1),
-    myASN: asn("AS number of our end of the session."),
+    myASN: asn("Local AS number."),
     nodeSelectors: selectors("Nodes that open the session. Empty: all nodes."),
     password: text("TCP MD5 password (RFC 2385)."),
     passwordSecret: object(

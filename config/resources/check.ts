@@ -1,8 +1,9 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Schema } from "./schema.ts"
 
+/** A field that violates its schema. */
 export interface SchemaProblem {
-  /** `spec.addresses[0]` */
+  /** The field, such as `spec.addresses[0]`. */
   readonly path: string
   /** The message that follows the path: `must be a string`. */
   readonly rule: string

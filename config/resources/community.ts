@@ -1,12 +1,13 @@
 import { list, object, text } from "./schema.ts"
 
-export const community = object("Aliases, known in every BGPAdvertisement.", {
+/** The schema of a Community's `spec`. */
+export const community = object("Community aliases that any BGPAdvertisement can use.", {
   communities: list(
     object(
       {},
       {
         name: text("The alias."),
-        value: text("What it stands for: 65000:1, or large:65000:1:2 for a large community (RFC 8092)."),
+        value: text("The community: 65000:1, or large:65000:1:2 for a large community (RFC 8092)."),
       },
     ),
   ),

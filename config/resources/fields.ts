@@ -26,14 +26,14 @@ export const selector = (description: string) =>
     },
   )
 
-/** Several selectors in a list: any of them may match. */
+/** Returns the schema of a list of label selectors, of which at least one must match. */
 export const selectors = (description: string) =>
   list(selector("Matches when all its terms match; an empty selector matches everything."), description)
 
 /** The fields by which an advertisement selects pools. */
 export const poolChoice = {
   ipAddressPoolSelectors: selectors(
-    "Pools whose labels match any of these. With no pool chosen by name or label, all pools are meant.",
+    "Pools whose labels match any of these. If no pool is selected by name or label, all pools are.",
   ),
   ipAddressPools: list(text(), "Pools by name. Unknown names are ignored."),
 }

@@ -1,8 +1,9 @@
 import { selectors } from "./fields.ts"
 import { flag, integer, list, object, text } from "./schema.ts"
 
+/** The schema of an IPAddressPool's `spec`. */
 export const ipAddressPool = object(
-  "Addresses to give to Services, and who may have them.",
+  "The addresses of the pool, and the Services that may use them.",
   {
     addresses: list(text(), "Address ranges: a CIDR prefix, or the first and last address joined by a dash."),
     autoAssign: flag({

@@ -1,7 +1,8 @@
 import { poolChoice, selector, selectors } from "./fields.ts"
 import { integer, list, object, text } from "./schema.ts"
 
-export const l2Advertisement = object("Which pools to announce by ARP and NDP, from where.", {
+/** The schema of an L2Advertisement's `spec`. */
+export const l2Advertisement = object("The pools to announce by ARP and NDP, with the nodes and interfaces.", {
   interfaces: list(text(), "Answer ARP and NDP only on these interfaces. Empty: on all."),
   ...poolChoice,
   nodeSelectors: selectors("Nodes that may announce. Empty: all nodes."),

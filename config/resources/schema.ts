@@ -51,8 +51,11 @@ type SchemaDetails = string | SchemaOptions
 const options = (details: SchemaDetails): SchemaOptions =>
   typeof details === "string" ? { description: details } : details
 
+/** Returns the schema of a string. */
 export const text = (details: SchemaDetails = {}): Schema<string> => ({ type: "string", ...options(details) })
+/** Returns the schema of a boolean. */
 export const flag = (details: SchemaDetails = {}): Schema<boolean> => ({ type: "boolean", ...options(details) })
+/** Returns the schema of an integer. */
 export const integer = (details: SchemaDetails = {}): Schema<number> => ({ type: "integer", ...options(details) })
 
 /** A string enum. Its type is `string`, because `validateTypes` accepts other values. */
@@ -61,6 +64,7 @@ export const choice = (details: SchemaOptions & Required<Pick<SchemaOptions, "en
   type: "string",
 })
 
+/** Returns the schema of an array of `items`. */
 export const list = <Item>(items: Schema<Item>, details: SchemaDetails = {}): Schema<readonly Item[]> => ({
   type: "array",
   ...options(details),

@@ -13,11 +13,12 @@ export type ProbeStatus = { readonly kind: "free" } | { readonly kind: "conflict
 /** The facts about an address that a pool must consider before it assigns the address. Empty if there are none. */
 export interface Reservation {
   readonly retention?: Retention
-  /** Completes the sentence "192.0.2.1 is …". */
+  /** Another use of the address, such as "the address of node n1". */
   readonly knownUse?: string
   readonly probe?: ProbeStatus
 }
 
+/** The reservations of one pool, by address. */
 export type PoolReservations = ReadonlyMap<Ip, Reservation>
 
 /** An unassigned address that a pool could assign, with the reasons to avoid it. */

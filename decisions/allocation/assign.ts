@@ -19,6 +19,7 @@ export interface Grant {
   readonly pool: string
 }
 
+/** The granted addresses, or the reason for the refusal. */
 export type GrantResult = Result<Grant, AllocationRefusal>
 
 /** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
@@ -68,7 +69,7 @@ export function* assignAddresses(
 export const fallbacksOf = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
-/** Assigns the best offer in addition to `keep`. An offer is as good as its worst address. Undefined if there is none. */
+/** Assigns the best offer of reserved addresses in addition to `keep`, ranking each by its worst. Undefined without offers. */
 export function* assignFallback(
   context: DecisionContext,
   offers: readonly (readonly AddressCandidate[])[],

@@ -21,6 +21,7 @@ export const otherFamily = (ip: Ip): Family => (familyOf(ip) === "ipv4" ? "ipv6"
 export const hasSameAddresses = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((text) => b.includes(text))
 
+/** Returns true for `ipFamilyPolicy: PreferDualStack`. */
 export const prefersDualStack = (service: ServiceFacts): boolean => service.ipFamilyPolicy === "PreferDualStack"
 
 /** Returns the first IPv4 and the first IPv6 address, in their original order. */

@@ -19,6 +19,7 @@ export interface ServiceOutcome extends AllocationResult {
   readonly hasChanged: boolean
 }
 
+/** The addresses that a Service should have. */
 export interface AllocationResult {
   /**
    * `assigned`: the Service has its addresses. `waiting`: its request is not met. `not-wanted`: it is not a
@@ -42,6 +43,7 @@ export interface EventDraft {
   readonly message: string
 }
 
+/** The outcome of an allocation decision with its reasons. */
 export type AllocationVerdict = Verdict<ServiceOutcome, AllocationReason>
 
 /** The inputs of one decision, and the reasons and Events collected so far. */
@@ -54,6 +56,7 @@ export interface DecisionContext {
   readonly events: EventDraft[]
 }
 
+/** Starts a decision, with no reasons or Events yet. */
 export const createDecisionContext = (
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
@@ -67,10 +70,12 @@ export const createDecisionContext = (
   events: [],
 })
 
+/** Adds an Event of type Warning, which is sent only if the decision changes the Service. */
 export function addWarningEvent(context: DecisionContext, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
 }
 
+/** Adds an Event of type Normal, which is sent only if the decision changes the Service. */
 export function addNormalEvent(context: DecisionContext, reason: string, message: string): void {
   context.events.push({ type: "Normal", reason, message })
 }

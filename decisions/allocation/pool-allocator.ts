@@ -16,7 +16,7 @@ export interface SharingTerms {
   readonly ports: readonly string[]
   /** Two Services share an address only under the same non-empty key. */
   readonly sharing: string
-  /** The Pod selector if `externalTrafficPolicy` is Local, otherwise empty. It must be equal to share an address. */
+  /** The Pod selector if `externalTrafficPolicy` is Local, otherwise empty. Services that share an address must agree on it. */
   readonly backend: string
 }
 
@@ -232,7 +232,7 @@ export class PoolAllocator {
     const used = this.#used.get(address)
     if (used === undefined) return undefined
     const others = used.sharers.filter(({ key }) => key !== terms.key)
-    if (others.length === 0) return undefined // A sole holder may change its terms.
+    if (others.length === 0) return undefined // A Service that does not share the address may change its key and ports.
     const reasons = used.sharing === "" || used.sharing !== terms.sharing ? "key" : "pods"
     if (reasons === "key" || used.backend !== terms.backend)
       return { kind: "sharing-conflict", service: terms.key, others: others.map(({ key }) => key).sort(), reasons }

@@ -89,6 +89,7 @@ export type AllocationReason =
   | { readonly kind: "family-not-added"; readonly refusal: AllocationRefusal }
   | { readonly kind: "not-assigned"; readonly refusal: AllocationRefusal }
 
+/** The IP family of a single-stack Service, or `dual`. */
 export type StackFamily = Family | "dual"
 /** How an address was chosen, in order of precedence. `pinned`: the pool's serviceAllocation selects this Service. */
 export type AssignmentMethod =
@@ -109,6 +110,7 @@ export const methodText: Readonly<Record<AssignmentMethod, string>> = {
   "added-family": "added as the second IP family",
 }
 
+/** The spelling of each family in messages, as in MetalLB. */
 export const familyName: Readonly<Record<StackFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
 /** Describes a refusal, with MetalLB's text where it has one. */

@@ -41,7 +41,7 @@ interface LocalPref {
   readonly localPref: number
 }
 
-/** Attributes that an advertisement need not set. */
+/** The optional route attributes of a BGPAdvertisement. */
 type Attribute = "MED" | "AS path prepend"
 
 interface AttributeValue {
@@ -106,8 +106,8 @@ export function decideBgp(
 }
 
 /**
- * Returns a node that advertises the Service with a ready endpoint, if this node has only terminating ones. Undefined: this
- * node keeps advertising, as it always does in MetalLB.
+ * Returns a node that advertises the Service with a ready endpoint, if this node has only terminating ones. Without such
+ * a node, this one keeps advertising, as in MetalLB.
  */
 function replacementFor(
   serving: readonly Endpoint[],
@@ -201,9 +201,9 @@ function attributeConflict(
 export function describeBgpReason(reason: BgpReason): string {
   switch (reason.rule) {
     case "no-advertisement-covers-node":
-      return "no BGPAdvertisement of the pool covers this node"
+      return "no BGPAdvertisement of the pool selects this node"
     case "no-advertisement-selects-service":
-      return `no BGPAdvertisement of ${reason.advertisements.join(", ")} selects the Service`
+      return `the serviceSelectors of BGPAdvertisement ${reason.advertisements.join(", ")} do not match the Service`
     case "conflicting-local-pref": {
       const [a, b] = reason.between
       return `advertisements '${a.advertisement}' and '${b.advertisement}' have conflicting LOCAL_PREF (${a.localPref} vs ${b.localPref})`
@@ -215,11 +215,11 @@ export function describeBgpReason(reason: BgpReason): string {
     case "node-ineligible":
       return `this node may not announce: ${describeIneligibleReason(reason.reason)}`
     case "no-local-endpoints":
-      return "externalTrafficPolicy is Local and no endpoint that can serve runs on this node"
+      return "externalTrafficPolicy is Local and this node has no ready endpoint"
     case "only-terminating-endpoints":
       return `externalTrafficPolicy is Local, all endpoints on this node are terminating, and ${reason.readyOn} has a ready one`
     case "no-endpoints":
-      return "no endpoint of the Service can serve"
+      return "the Service has no ready endpoint"
     case "advertised":
       return `${reason.prefixes.join(", ")} through ${reason.advertisement}`
   }

@@ -34,24 +34,24 @@ export type ExclusionReason =
 
 /** The inputs of one election. */
 export interface ElectionContext {
-  /** The first address is hashed. The others follow it to the same node. */
+  /** The election hashes the first address. The elected node announces all of them. */
   readonly ips: readonly [Ip, ...Ip[]]
   /**
-   * All L2Advertisements that select the Service, also those that do not select this node. So all speakers find the same
-   * candidates.
+   * All L2Advertisements that select the Service, including those that do not select this node, so that all speakers
+   * find the same candidates.
    */
   readonly advertisements: readonly L2Advertisement[]
-  /** Undefined if the announcing node needs no endpoint. */
+  /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpoints | undefined
-  /** Prefers nodes by their endpoints. Empty in a mixed ring. */
+  /** Ranks nodes with ready local endpoints first. Empty while a MetalLB speaker is a gossip member. */
   readonly preferred: Pick<Precedence, "local">
-  /** The node whose kernel already answers for one of the addresses. Undefined in a mixed ring. */
+  /** The node that has one of the addresses as its own. Undefined while a MetalLB speaker is a gossip member. */
   readonly owner: string | undefined
   readonly policies: ActivePolicies | undefined
   readonly view: ClusterView
 }
 
-/** The input of the one election that Services with a common address hold together. */
+/** The input of the joint election for Services that share an address. */
 export interface SharedAddress {
   /** The addresses of all Services. The first is hashed in the election. */
   readonly ips: readonly [Ip, ...Ip[]]
@@ -62,13 +62,13 @@ export interface SharedAddress {
 
 /** Widens an election to other Services, or narrows it to some nodes. */
 export interface ElectionScope {
-  /** Undefined: the Service holds its own election. */
+  /** Set if the Service shares its address. Otherwise it has its own election. */
   readonly shared?: SharedAddress | undefined
-  /** Undefined: all nodes are considered, and the reasons name each of them. */
+  /** Restricts the election to these nodes. If undefined, all nodes are considered and listed in the reasons. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
 }
 
-/** Collects what the election of a Service depends on. `advertisements` are those that select the Service. */
+/** Collects the inputs of a Service's election. `advertisements` are those that select the Service. */
 export function buildElectionContext(
   service: ServiceFacts,
   ips: readonly [Ip, ...Ip[]],
@@ -190,11 +190,11 @@ export function describeExclusion(reason: ExclusionReason): string {
   if (typeof reason === "object") return describeSubnetMismatch(reason)
   switch (reason) {
     case "not-a-member":
-      return "its speaker is not a living member of the gossip ring"
+      return "its speaker is not a live gossip member"
     case "not-covered":
-      return "no L2Advertisement that selects the Service covers it"
+      return "no L2Advertisement selects both this node and the Service"
     case "no-local-endpoint":
-      return "externalTrafficPolicy is Local and no endpoint that can serve runs there"
+      return "externalTrafficPolicy is Local and the node has no ready endpoint"
     case "address-of-other-node":
       return "the address belongs to another node"
     case "link-down":

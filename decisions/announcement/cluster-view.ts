@@ -14,23 +14,23 @@ export interface ClusterView {
    * reported yet, so no election is held.
    */
   readonly speakers: ReadonlySet<string> | "off" | "unknown"
-  /** Nodes that have a speaker, alive or not, by gossip or by their speaker Pod. Absent: any Node may have one. */
+  /** Nodes that have a gossip member or a speaker Pod, alive or not. If absent, any Node may have a speaker. */
   readonly speakerNodes?: ReadonlySet<string>
-  /** A living member of the ring is a MetalLB speaker, so only MetalLB's rules may decide who announces. */
+  /** True if a live gossip member is a MetalLB speaker. Only MetalLB's election rules apply then. */
   readonly mixedRing?: boolean
-  /** Links that live speakers report as down, by node. Absent if there are none, and in a mixed ring. */
+  /** Links that live speakers report as down, by node. Absent if there are none, or if `mixedRing` is set. */
   readonly downLinks?: ReadonlyMap<string, DownLinks>
-  /** Nodes that no BGPPeer selects. Absent: none, or there is no BGPPeer. */
+  /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
   /** The interfaces of this node that an L2Advertisement names. Absent until the layer 2 thread has listed them. */
   readonly interfaces?: ReadonlySet<string>
-  /** The master of each interface of this node that an L2Advertisement names and that is a port. Absent if there is none. */
+  /** The bridge, bond or VRF of each enslaved interface that an L2Advertisement names. Absent if there is none. */
   readonly masters?: ReadonlyMap<string, string>
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer: boolean
   /** The nodes drained by `troupe drain`. Absent if there are none. */
   readonly drained?: ReadonlySet<string>
-  /** Living speakers that ignore drains, as MetalLB's do. Absent: there is none, or no node is drained. */
+  /** Live speakers that ignore drains, as MetalLB's do. Absent if there are none, or if no node is drained. */
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean

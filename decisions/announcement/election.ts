@@ -5,31 +5,31 @@ import type { LocalEndpoints } from "./endpoints.ts"
 /** A candidate with its sort key. */
 export interface RankedCandidate {
   readonly node: string
-  /** How many Services on a shared address need an endpoint on this node and have none. Absent: 0. */
+  /** Number of Services on the address that need a local endpoint and have none on this node. Default 0. */
   readonly unserved?: number
-  /** How many Services need an endpoint on this node and have only terminating ones. Absent: 0. */
+  /** Number of Services that need a local endpoint and have only terminating ones on this node. Default 0. */
   readonly terminating?: number
-  /** The epoch of the node's `sticky` claim. */
+  /** With the policy `sticky`, the epoch in which the node claimed the address. The highest epoch wins. */
   readonly claim?: number
   /** The node's position in the `spread` order, from 0. */
   readonly place?: number
   /** Sum of the preference weights of the matching advertisements. */
   readonly score: number
-  /** SHA-256 of `<node>#<ip>`, lower-case hexadecimal: its text order is the order of the bytes. */
+  /** SHA-256 of `<node>#<ip>` in lower-case hexadecimal, which sorts in the same order as the bytes. */
   readonly digest: string
 }
 
-/** The criteria that go before MetalLB's order. */
+/** The ranking criteria that take precedence over MetalLB's score and hash. */
 export interface Precedence {
   readonly local?: LocalEndpoints
-  /** Epochs by node. */
+  /** The epochs of the `sticky` claims, by node. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }
 
 /**
- * Ranks the candidates for an address. The first one is the leader. Without `precedence` this is MetalLB's order, so speakers
- * of both kinds in one ring agree. When a node that does not lead goes away, the address stays where it is.
+ * Ranks the candidates for an address. The first one is the leader. Without `precedence` this is MetalLB's order, so MetalLB's
+ * and Troupe's speakers agree. Removing a node other than the leader does not move the address.
  */
 export function rankCandidates(
   nodes: Iterable<string>,

@@ -39,6 +39,6 @@ export function selectCandidates(
   return { candidates: eligible.filter((node) => !unaware.has(node)), reasons: [...dropped(), ...passed] }
 }
 
-/** Returns true for exclusions that MetalLB's speakers ignore. A shutdown is not one, because the node leaves the ring. */
+/** Returns true for exclusions that MetalLB's speakers ignore. They do notice a shutdown, through gossip. */
 const isIgnoredByMetallb = (reason: ExclusionReason | undefined): reason is IneligibleReason =>
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

@@ -20,11 +20,11 @@ export const hasLocalTrafficPolicy = (service: ServiceFacts): boolean => service
 /** Returns false for an endpoint that serves only while it terminates, and for one that does not serve. */
 export const isEndpointReady = (endpoint: Endpoint): boolean => endpoint.ready !== false
 
-/** Where the Services of one election that have `externalTrafficPolicy: Local` can be served. */
+/** The endpoints per node of those Services in an election that have `externalTrafficPolicy: Local`. */
 export interface LocalEndpoints {
-  /** The number of those Services. */
+  /** The number of Services with that policy. */
   readonly services: number
-  /** For how many of them a node has a serving endpoint, and a ready one. Nodes without any are absent. */
+  /** By node, the number of Services with a serving endpoint there, and with a ready one. Omits nodes without any. */
   readonly byNode: ReadonlyMap<string, { readonly serving: number; readonly ready: number }>
   /** True if all Services of the election have that policy, so that a node without an endpoint is not a candidate. */
   readonly isRequired: boolean

@@ -23,22 +23,22 @@ export interface FailoverRank {
   readonly interfaces: "all" | readonly string[]
   /** The speakers that rank before this node, best first. Nodes without a speaker are left out. */
   readonly ahead: readonly string[]
-  /** More than `maxAliveAhead` living speakers rank before this node, so it is no standby. `ahead` has only the first of them. */
+  /** Set if this node is not a standby, because more than `maxAliveAhead` live speakers rank before it. `ahead` is truncated. */
   readonly isDistant?: true
   /**
-   * By node, the interfaces of those ahead that announce on some interfaces only. Absent: all announce on all of
-   * theirs.
+   * The interfaces of each node in `ahead` that is restricted to some interfaces. Absent if no such node is
+   * restricted.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
-  /** The members that outrank this node until its claim, or their drain, has spread by gossip. Absent if there are none. */
+  /** Further nodes that rank before this one until gossip has spread its `sticky` claim or their drain. Absent if none. */
   readonly aheadWithStaleGossip?: readonly string[]
-  /** Absent: the policy `sticky` is not in force. */
+  /** Present with the policy `sticky`. `usual` is true if this node would also be elected without any claim. */
   readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 
 /** A node is a standby for an address if at most this many living speakers rank before it. */
 export const maxAliveAhead = 4
-/** Limits the dead speakers in `ahead`. They matter if they are only cut off from gossip. */
+/** Limits the dead speakers in `ahead`. They are listed because a speaker behind a gossip partition may still announce. */
 export const maxDeadAhead = 16
 
 /**
@@ -80,8 +80,8 @@ export function computeFailoverRank(
   const isElected = view.withoutDrainSupport === undefined && fit.length === elected.length
   const order = isElected ? elected : inOrder({ ...laidOut, ...(claims && { claims }) })
   const inElection = aheadIn(order, me, speakers)
-  // A member behind a partition has not seen our sticky claim. Rank it as both sides can: without the claim, and by the
-  // first place of `spread`.
+  // A member behind a partition has not seen this node's `sticky` claim. Use an order that both sides can compute:
+  // without the claim, and with only the first node of `spread`.
   const withoutOwnClaim: Precedence = {
     ...(spread && { spread: spread.slice(0, 1) }),
     ...(claims && { claims: new Map([...claims].filter(([node]) => node !== me)) }),

@@ -27,15 +27,15 @@ export type Layer2Reason =
 export function describeLayer2Reason(reason: Layer2Reason): string {
   switch (reason.rule) {
     case "no-endpoints":
-      return "no endpoint of the Service can serve"
+      return "the Service has no ready endpoint"
     case "no-advertisement-selects-service":
       return "no L2Advertisement of the pool selects the Service"
     case "shared-ip-with-service-selector":
       return `allow-shared-ip is incompatible with serviceSelectors on L2 advertisements (${reason.advertisement})`
     case "no-advertisement-covers-node":
-      return `no L2Advertisement of ${reason.advertisements.join(", ")} covers this node`
+      return `the nodeSelectors of L2Advertisement ${reason.advertisements.join(", ")} do not match this node`
     case "members-unknown":
-      return "which speakers are alive is not known yet"
+      return "gossip has not listed the live speakers yet"
     case "candidate-excluded":
       return `${reason.node} is not a candidate: ${describeExclusion(reason.reason)}`
     case "drain-waits":
@@ -47,7 +47,7 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
     case "leader-lacks-endpoint":
       return `${reason.leader} announces the shared address for ${reason.services.join(", ")} and has no endpoint of this Service, whose externalTrafficPolicy is Local`
     case "election":
-      return `candidates for ${reason.ip}, the leader first: ${reason.candidates.map(describeRanked).join(", ")}`
+      return `candidates for ${reason.ip} in election order: ${reason.candidates.map(describeRanked).join(", ")}`
     case "interfaces":
       return reason.interfaces === "all" ? "on all interfaces" : `on the interfaces ${reason.interfaces.join(", ")}`
     case "interfaces-missing":

@@ -34,7 +34,7 @@ export type Layer2Decision =
   | {
       readonly kind: "announce"
       readonly interfaces: "all" | readonly string[]
-      /** None of the selected interfaces is on this node: it leads, and cannot answer. */
+      /** True if this node is elected but has none of the selected interfaces, so it cannot answer. */
       readonly interfacesMissing: boolean
     }
   | { readonly kind: "withhold"; readonly reason: WithdrawalReason }

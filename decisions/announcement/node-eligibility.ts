@@ -3,7 +3,7 @@ import type { NodeFacts } from "../../config/facts.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
-/** Kubernetes' well-known label: its presence counts, whatever its value, `false` and empty included. */
+/** Kubernetes' label that excludes a node from load balancers. Its value is ignored, even if it is `false`. */
 export const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 
 /** Kubernetes' taint for a node that is known to be down. Value and effect are ignored. */
@@ -66,13 +66,13 @@ export function describeIneligibleReason(reason: IneligibleReason): string {
     case "network-unavailable":
       return "its condition NetworkUnavailable is True"
     case "exclude-label":
-      return `it carries the label ${excludeLabel}`
+      return `it has the label ${excludeLabel}`
     case "out-of-service":
-      return `it carries the taint ${outOfServiceTaint}: it is known to be down`
+      return `it has the taint ${outOfServiceTaint}`
     case "drain-taint":
-      return `it is drained: it carries the taint ${drainTaint}`
+      return `it is drained by the taint ${drainTaint}`
     case "drain-command":
-      return "it is drained: `troupe drain` was run there"
+      return "it was drained with `troupe drain`"
     case "leaving":
       return "its speaker is stopping"
   }

@@ -6,24 +6,26 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { Precedence } from "./election.ts"
 import type { Spread } from "./spread.ts"
 
-/** The inputs of election policies. They come from gossip, so all speakers in a ring have the same. */
+/** The inputs of election policies. They come from gossip, so they are the same for all members. */
 export type ElectionFacts =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
-      /** Epochs by node, by `addressTag`. */
+      /** The `sticky` claims by `addressTag`: for each claiming node, the epoch of its claim. */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: Spread
     }
   /** A speaker does not support policies, or fast fail-over is off. MetalLB's order applies. */
   | { readonly kind: "off"; readonly reason: string }
 
+/** The subnets that a speaker publishes by gossip. `interface` is the `interfaceTag` of the interface's name. */
 export interface NodeSubnets {
   /** True if the node has more subnets than fit into its metadata. */
   readonly more: boolean
   readonly list: readonly { readonly interface: number; readonly prefix: Prefix }[]
 }
 
+/** The effect of an election policy on one election. */
 export type PolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
   /** `troupe explain` and `troupe plan` have no access to gossip. */
@@ -107,7 +109,7 @@ export function findSubnetMismatch(
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.facts.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
-  // Not all of its subnets are known: a leader in a wrong subnet is better than none.
+  // The node's list of subnets is truncated. Keep it as a candidate, or the address might have none.
   if (subnets.more) return undefined
   const tags = interfaces === "all" ? undefined : new Set(interfaces.map(interfaceTag))
   const outside = ips.find(
@@ -143,6 +145,7 @@ const rules: readonly string[] = [
   "kept",
   "spread",
 ] satisfies readonly PolicyReason["rule"][]
+/** Returns true if a layer 2 reason is about an election policy. */
 export const isPolicyReason = (reason: { readonly rule: string }): reason is PolicyReason => rules.includes(reason.rule)
 
 /** Formats the effect of a policy on an election. */
@@ -151,16 +154,17 @@ export function describePolicy(reason: PolicyReason): string {
     case "policies-off":
       return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`
     case "policies-unknown":
-      return `election policy ${reason.policies.join(", ")} is not evaluated here, because it depends on gossip; \`troupe status layer2\` has the leader`
+      return `election policy ${reason.policies.join(", ")} is not evaluated here, because it depends on gossip; \`troupe status layer2\` shows the elected node`
     case "policy-not-shared":
-      return `election policy ${reason.policy} does not count: ${reason.advertisements.join(", ")} also selects the Service and does not ask for it`
+      return `election policy ${reason.policy} is ignored, because ${reason.advertisements.join(", ")} also selects the Service and does not set it`
     case "kept":
-      return `kept: sticky, ${reason.node} has claimed ${reason.ip} in epoch ${reason.epoch}`
+      return `election policy sticky: ${reason.node} has claimed ${reason.ip} in epoch ${reason.epoch}`
     case "spread":
-      return `spread: ${reason.node} has ${reason.has} of ${reason.of} addresses with this policy`
+      return `election policy spread: ${reason.node} has ${reason.has} of ${reason.of} addresses with this policy`
   }
 }
 
+/** Formats the reason why `subnet-aware` excludes a node, as a clause about that node. */
 export function describeSubnetMismatch(mismatch: SubnetMismatch): string {
   if (mismatch.kind === "subnets-unknown") return "its speaker has not published its subnets yet"
   const { ip, interfaces } = mismatch

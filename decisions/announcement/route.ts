@@ -3,10 +3,10 @@ export interface AdvertisedRoute {
   /** Canonical CIDR text. */
   readonly prefix: string
   readonly localPref: number
-  /** Sorted, as an advertisement has them. */
+  /** Sorted, in the format of `BGPAdvertisement.communities`. */
   readonly communities: readonly string[]
   readonly med?: number
   readonly prepend?: number
-  /** Names of the BGPPeers it goes to; empty: every peer. */
+  /** Names of the BGPPeers that get the route. An empty list means all. */
   readonly peers: readonly string[]
 }

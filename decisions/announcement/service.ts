@@ -22,7 +22,7 @@ export type ServiceDecision =
       readonly bgp: Verdict<BgpDecision, BgpReason>
       readonly layer2: Verdict<Layer2Decision, Layer2Reason>
     }
-  /** Announced by no protocol. */
+  /** The Service is not announced by any protocol. */
   | { readonly kind: "stopped"; readonly reason: WithdrawalReason }
   /** The Service belongs to another load balancer. */
   | { readonly kind: "ignored" }
@@ -39,7 +39,7 @@ export type ServiceReason =
 /** A Service's decision with its reasons. */
 export type ServiceVerdict = Verdict<ServiceDecision, ServiceReason>
 
-/** Decides everything about one Service on this node. A deleted Service is withdrawn, whatever its class was. */
+/** Decides whether this node announces a Service by BGP and by layer 2. An undefined Service was deleted, and is withdrawn. */
 export function decideService(
   service: ServiceFacts | undefined,
   endpoints: EndpointFacts | undefined,
@@ -117,7 +117,7 @@ export function describeServiceReason(reason: ServiceReason): string {
     case "deleted":
       return "the Service does not exist"
     case "other-class":
-      return `its load-balancer class is ${reason.serviceClass ?? "unset"}, ours is ${reason.ownClass ?? "unset"}`
+      return `its load-balancer class is ${reason.serviceClass ?? "unset"}, but the speaker's is ${reason.ownClass ?? "unset"}`
     case "not-load-balancer":
       return `its type is ${reason.type}, not LoadBalancer`
     case "no-address":

@@ -5,6 +5,7 @@ import type { ClusterView } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, servingEndpoints } from "./endpoints.ts"
 import { serviceAddresses } from "./service.ts"
 
+/** A Service with its endpoints, which are undefined if it has no EndpointSlice. */
 export interface ServiceWithEndpoints {
   readonly service: ServiceFacts
   readonly endpoints: EndpointFacts | undefined
@@ -16,7 +17,7 @@ const maxNamedServices = 5
  * Combines Services that share addresses, so that one node answers for each address. MetalLB elects per Service, and two
  * nodes answer if the Services have different candidates.
  *
- * Returns undefined if separate elections agree anyway, and in a mixed ring, where MetalLB's election stays in force.
+ * Returns undefined if separate elections agree anyway, or if a MetalLB speaker is a gossip member.
  */
 export function sharedAddressOf(group: readonly ServiceWithEndpoints[], view: ClusterView): SharedAddress | undefined {
   if (group.length < 2 || view.mixedRing === true) return undefined

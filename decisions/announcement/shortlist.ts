@@ -20,11 +20,11 @@ import { maxDeadAhead, maxAliveAhead } from "./failover-rank.ts"
 export interface Shortlist {
   /** Sorted by name. Includes this node. */
   readonly nodes: readonly string[]
-  /** The last candidate that was taken. Absent if all candidates are listed. */
+  /** The lowest-ranked candidate on the list. Absent if all candidates are listed. */
   readonly cutoff?: RankedCandidate
 }
 
-/** The facts that an election is held from. */
+/** The inputs of one Service's election. */
 export interface ElectionInput {
   readonly service: ServiceFacts | undefined
   readonly endpoints: EndpointFacts | undefined
@@ -32,12 +32,12 @@ export interface ElectionInput {
   readonly shared?: SharedAddress | undefined
 }
 
-/** Up to this size, the reasons of a decision name every node. */
+/** A cluster with at most this many nodes uses no shortlist, so the reasons of a decision name every node. */
 const maxUnabridgedNodes = 8
 
 /**
  * Returns the shortlist for a Service, at the cost of one hash per speaker. Returns undefined if all nodes have to be
- * considered: in a small cluster, and during a drain in a mixed ring (see `electorate.ts`).
+ * considered: in a small cluster, and during a drain with MetalLB speakers (see `electorate.ts`).
  */
 export function shortlistFor(input: ElectionInput): Shortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view

@@ -18,20 +18,19 @@ export interface Spread {
   readonly shares: ReadonlyMap<string, number>
 }
 
+/** The distribution if no address has the policy `spread`. */
 export const noSpread: Spread = { orders: new Map(), shares: new Map() }
 
 type Loads = Map<string, number>
 
 /**
- * Distributes addresses evenly over nodes. It has no memory: the same entries, in any order, give every speaker the
- * same result. It goes in three rounds, so that few addresses move. First each address goes to one of the nodes that
- * could have it, dead or alive. Then the addresses of nodes that cannot announce now go to the others. Last, a
- * successor is chosen for each address, as if its node were gone. So when a node goes, its own addresses move and no
- * others, and it gets the same ones back.
- *
- *
- * Among the addresses with the same nodes, two nodes differ by at most one. Addresses with more possible nodes come
- * first; those with fewer go to the nodes that have the least.
+ * Distributes addresses evenly over nodes. The result depends only on the entries and not on their order, so all
+ * speakers agree. There are three rounds:
+ * 1. Each address is placed on one of its configured nodes, dead or alive.
+ * 2. Addresses on nodes that cannot announce now move to the remaining candidates.
+ * 3. Each address gets a successor, in case its node fails.
+ * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
+ * the same nodes, the counts of two nodes differ by at most one.
  */
 export function distributeAddresses(entries: readonly SpreadEntry[]): Spread {
   const places = new Map<Ip, string>()
@@ -63,7 +62,7 @@ export function distributeAddresses(entries: readonly SpreadEntry[]): Spread {
   return { orders: new Map(orders), shares: loads }
 }
 
-/** Adds to `loads` and `into`. Entries without any node are left out. */
+/** Places each address on one of its nodes, and updates `loads` and `into`. Addresses with more nodes are placed first. */
 function layOut(
   entries: readonly SpreadEntry[],
   nodesOf: (entry: SpreadEntry) => readonly string[],
@@ -79,9 +78,8 @@ function layOut(
 }
 
 /**
- * Gives out the addresses of one group, so that its nodes have equally many in the end. A node gets the addresses that
- * are nearest to it by the election's digest, while it has room. So when few nodes or addresses change, few addresses
- * move.
+ * Places addresses that have the same nodes, so that the loads become even. Pairs of node and address are tried in the
+ * order of their election hash, so a small change moves few addresses.
  */
 function level(entries: readonly SpreadEntry[], nodes: readonly string[], loads: Loads, into: Map<Ip, string>): void {
   const { full, extra } = levelFor(
@@ -100,7 +98,7 @@ function level(entries: readonly SpreadEntry[], nodes: readonly string[], loads:
   }
 }
 
-/** Each node ends with `full` addresses, and `extra` nodes with one more. */
+/** Computes the even load after adding `more` addresses: at least `full` on each node, and one more on `extra` nodes. */
 function levelFor(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)
   let full = sorted[0] ?? 0
@@ -121,11 +119,11 @@ function add(loads: Loads, node: string, count: number): void {
   loads.set(node, (loads.get(node) ?? 0) + count)
 }
 
-/** Hashing takes most of the time, and the same pairs come again each time. */
+/** Caches `distanceOf`, because hashing dominates the run time and the same pairs recur. */
 const distances = new Map<string, number>()
 const maxDistances = 200_000
 
-/** 48 bits of the election's digest, which a number holds exactly. */
+/** Returns the first 48 bits of the election hash, which fit a number exactly. */
 function distanceOf(node: string, ip: Ip): number {
   const pair = `${node}#${ip}`
   const known = distances.get(pair)

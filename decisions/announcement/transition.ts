@@ -19,6 +19,7 @@ interface Layer2Announcement {
   readonly interfacesMissing: boolean
 }
 
+/** The protocol by which an address is announced, spelled as in MetalLB's logs and metrics. */
 export type AnnouncementProtocol = "bgp" | "layer2"
 
 /** Returns the addresses announced by a protocol, or undefined if there are none. With two pools it can be one of two. */
@@ -48,7 +49,7 @@ export type AnnouncementStep =
     }
 
 interface Transition {
-  /** Keeps its identity if it is unchanged. */
+  /** The new announcement. It is the same object as before if nothing has changed. */
   readonly after: Announcement | undefined
   readonly steps: readonly AnnouncementStep[]
 }
@@ -132,5 +133,5 @@ function drop(
 /** Compares two lists of addresses, ignoring their order. */
 const sameAddresses = (a: readonly Ip[], b: readonly Ip[]): boolean => same([...a].sort(), [...b].sort())
 
-/** Both are made by the same code, so that equal values have equal text. */
+/** Compares as JSON. The key order is stable, because this file builds both values. */
 const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)

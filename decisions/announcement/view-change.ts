@@ -8,11 +8,11 @@ import { findIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import { type ElectionInput, entersShortlist, hasSpeaker, type Shortlist } from "./shortlist.ts"
 
-/** The differences between two views that a rule reads. */
+/** The differences between two `ClusterView`s that can affect a decision. */
 export interface ViewChange {
   /** Other nodes that changed. */
   readonly nodes: readonly string[]
-  /** Those of them that may rank better than before. */
+  /** The changed nodes that may rank higher than before. */
   readonly promoted: readonly string[]
   /** The `addressTag` of each address whose `sticky` claims or `spread` order changed. */
   readonly addressTags: ReadonlySet<number>
@@ -70,7 +70,7 @@ const nodesIn = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): re
   ...(typeof speakers === "string" ? [] : speakers),
 ]
 
-/** The view without the facts about single nodes and addresses. */
+/** Returns the view without the facts about individual nodes and addresses. */
 const clusterWide = (view: ClusterView) => ({
   ...view,
   nodes: undefined,
@@ -87,7 +87,7 @@ const clusterWide = (view: ClusterView) => ({
   })),
 })
 
-/** Returns a function that gives all that the rules read of one node. */
+/** Returns a function that collects all inputs of decisions about one node. */
 function nodeReader(view: ClusterView) {
   const { nodes, speakers, nodesWithoutPeer, election, snapshot } = view
   const { layer2, bgp } = advertisementsIn(snapshot)
@@ -108,7 +108,7 @@ function nodeReader(view: ClusterView) {
 const subnetsText = (subnets: NodeSubnets | undefined): string | undefined =>
   subnets && [subnets.more, ...subnets.list.map((subnet) => `${subnet.interface}=${subnet.prefix.text}`)].join()
 
-/** Each advertisement once, although it may belong to many pools. */
+/** Lists each advertisement once, even if it selects many pools. */
 function advertisementsIn({ pools }: Snapshot) {
   const distinct = <Named extends { readonly name: string }>(all: Iterable<Named>) => [
     ...new Map(Array.from(all, (one) => [one.name, one])).values(),

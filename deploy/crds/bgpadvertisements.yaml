@@ -46,7 +46,7 @@ spec:
               type: object
             spec:
               type: object
-              description: Which pools to announce by BGP, to whom and with which attributes.
+              description: The pools to announce by BGP, with the peers and the route attributes.
               x-kubernetes-validations:
                 - message: serviceSelectors and aggregationLength are mutually exclusive, can only be used together with default
                     aggregationLength (32) and aggregationLengthV6 (128)
@@ -72,7 +72,7 @@ spec:
                     type: string
                 ipAddressPoolSelectors:
                   type: array
-                  description: Pools whose labels match any of these. With no pool chosen by name or label, all pools are meant.
+                  description: Pools whose labels match any of these. If no pool is selected by name or label, all pools are.
                   items:
                     type: object
                     description: Matches when all its terms match; an empty selector matches everything.

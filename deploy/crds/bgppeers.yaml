@@ -55,7 +55,7 @@ spec:
               properties:
                 bfdProfile:
                   type: string
-                  description: "BFDProfile to watch the session with. Absent: no BFD."
+                  description: Name of the BFDProfile that monitors the session. If empty, BFD is off.
                 ebgpMultiHop:
                   type: boolean
                   description: The peer is more than one hop away.
@@ -70,7 +70,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 4294967295
-                  description: AS number of our end of the session.
+                  description: Local AS number.
                 nodeSelectors:
                   type: array
                   description: "Nodes that open the session. Empty: all nodes."
@@ -160,11 +160,11 @@ spec:
               type: object
               required:
                 - myASN
-              description: The BGP router to talk to.
+              description: A BGP session that the selected nodes open to a router.
               properties:
                 bfdProfile:
                   type: string
-                  description: "BFDProfile to watch the session with. Absent: no BFD."
+                  description: Name of the BFDProfile that monitors the session. If empty, BFD is off.
                 connectTime:
                   type: string
                   description: Delay before connecting again, as a duration of whole seconds.
@@ -192,7 +192,7 @@ spec:
                   description: The peer is more than one hop away.
                 enableGracefulRestart:
                   type: boolean
-                  description: The peer keeps our routes while a session restarts (RFC 4724). Cannot be changed.
+                  description: The peer keeps the node's routes while a session restarts (RFC 4724). Cannot be changed.
                   x-kubernetes-validations:
                     - message: EnableGracefulRestart cannot be changed after creation
                       rule: self == oldSelf
@@ -216,7 +216,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 4294967295
-                  description: AS number of our end of the session.
+                  description: Local AS number.
                 nodeSelectors:
                   type: array
                   description: "Nodes that open the session. Empty: all nodes."

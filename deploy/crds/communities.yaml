@@ -32,7 +32,7 @@ spec:
               type: object
             spec:
               type: object
-              description: Aliases, known in every BGPAdvertisement.
+              description: Community aliases that any BGPAdvertisement can use.
               properties:
                 communities:
                   type: array
@@ -44,7 +44,7 @@ spec:
                         description: The alias.
                       value:
                         type: string
-                        description: "What it stands for: 65000:1, or large:65000:1:2 for a large community (RFC 8092)."
+                        description: "The community: 65000:1, or large:65000:1:2 for a large community (RFC 8092)."
             status:
               type: object
               description: Unused for Community.

@@ -46,7 +46,7 @@ spec:
               type: object
               required:
                 - addresses
-              description: Addresses to give to Services, and who may have them.
+              description: The addresses of the pool, and the Services that may use them.
               properties:
                 addresses:
                   type: array

@@ -277,7 +277,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
   }
 }
 
-/** Tells a pool that is full from one that never had addresses of a required family. */
+/** Explains exhausted pools. Distinguishes a full pool from one that has no range of a required IP family. */
 function exhausted(
   { installNamespace, pools, service }: DiagnosisInput,
   refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],

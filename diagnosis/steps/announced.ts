@@ -9,7 +9,7 @@ import { explainUnannounced } from "./unannounced/explain.ts"
 import { candidatesOf } from "./unannounced/reasons.ts"
 import { explainCondition, sessionsDown } from "./sessions.ts"
 
-/** Checks that a node announces the Service. A working protocol does not make up for the other: they serve different clients. */
+/** Checks that a node announces the Service. Layer 2 and BGP must both work, because they serve different clients. */
 export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined && bgp.length === 0)

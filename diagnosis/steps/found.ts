@@ -61,7 +61,7 @@ function checkLayer2(
   const segments = Map.groupBy(resolutions, (one) => (hasSubnet ? "" : one.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // A node that reaches neither the address nor the announcing node is cut off itself, if another node reaches both.
+    // If some node gets replies, ignore nodes that cannot reach the announcing node at all: their own link is at fault.
     const lost = segment.filter(
       (one) => !isAnswered(one) && (answered.length === 0 || one.forNodeAddress?.replies.length),
     )

@@ -81,6 +81,7 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
   }
 }
 
+/** Builds the finding for an elected node that has none of the interfaces in `names`. */
 export const missingInterface = (
   { installNamespace }: DiagnosisInput,
   node: string,

@@ -126,7 +126,7 @@ function reversePathFilter(
   route: SourceRoute,
   source: string,
 ): Omit<Finding, "effect"> {
-  // A default route serves more than these clients, so it must stay.
+  // Do not suggest replacing the default route, which other traffic needs.
   const prefix = route.prefix.endsWith("/0") ? "CLIENT-NETWORK" : route.prefix
   return {
     cause: "reverse-path-filter",

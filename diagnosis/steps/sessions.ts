@@ -8,7 +8,7 @@ import { addressesOf, plural, silentAt } from "../words.ts"
 
 type SessionFinding = SessionCause & Partial<Pick<Finding, "evidence" | "candidates" | "fix" | "commands">>
 
-/** Explains why none of the BGP sessions for the Service's routes is established, by the example of the first. */
+/** Explains why none of the BGP sessions for the Service's routes is established. Examines only `first`. */
 export function sessionsDown(input: DiagnosisInput, first: NodeSession): Finding {
   const { sessions = [], nowMs, installNamespace, announced } = input
   const probed = getObservation(input, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)

@@ -18,7 +18,6 @@ export interface WatchedObjects {
   readonly stop: () => Promise<void>
 }
 
-/** Read errors appear on the screen, so no log is needed. */
 /**
  * Watches Services, nodes, the configuration and the status objects. Calls `changed` with the new and the old object
  * after each change.

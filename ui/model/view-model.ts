@@ -4,7 +4,7 @@ export interface ViewModel {
   readonly cluster: string
   /** Unix milliseconds. */
   readonly atMs: number
-  /** In name order, as all lists here. */
+  /** Sorted by name, like the other lists. */
   readonly nodes: readonly NodeModel[]
   readonly services: readonly ServiceModel[]
   readonly pools: readonly PoolModel[]
@@ -36,7 +36,7 @@ export interface HealthItem {
   readonly service?: string
 }
 
-/** Also the name of a CSS class. */
+/** The severity of a problem or event. The page uses it as a CSS class. */
 export type Severity = "good" | "warn" | "bad" | "plain"
 
 /** The difference between two versions of the view model. */
@@ -51,10 +51,11 @@ export interface ViewModelUpdate {
   readonly removed: readonly string[]
 }
 
+/** A node with the state of its speaker. */
 export interface NodeModel {
   readonly name: string
   readonly addresses: readonly string[]
-  /** `silent`: the node does not answer any other node. `not-known`: in the past, or if Pods cannot be read. */
+  /** `silent`: the node does not answer any other node. `not-known`: Pods cannot be read, or the model is historical. */
   readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
   /** The reason why the node may not announce. Absent if it is eligible. */
   readonly problem?: string
@@ -68,7 +69,7 @@ export interface ServiceModel {
   readonly key: string
   readonly addresses: readonly string[]
   readonly pool?: string
-  /** Such as `443/TCP`. Absent in the past and in plans, as is `createdMs`. */
+  /** Such as `443/TCP`. Like `createdMs`, absent in historical models and in plans. */
   readonly ports?: readonly string[]
   /** Unix milliseconds. */
   readonly createdMs?: number
@@ -84,6 +85,7 @@ export interface ServiceModel {
   readonly problem?: string
 }
 
+/** An IPAddressPool with its assigned addresses. */
 export interface PoolModel {
   readonly name: string
   readonly autoAssign: boolean
@@ -138,12 +140,13 @@ export interface TimelineEvent {
   readonly severity: Severity
   readonly text: string
   readonly reason?: string
-  /** If the event stands for several, the texts of the first of them. */
+  /** For a group of history entries, the texts of the first 50. */
   readonly details?: readonly string[]
   /** Key of the Service that the event concerns. */
   readonly service?: string
 }
 
+/** The past events of the cluster, or of one object. */
 export interface Timeline {
   /** The newest first. */
   readonly events: readonly TimelineEvent[]

@@ -1,5 +1,6 @@
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 
+/** A table column, and how it shrinks in a narrow terminal. */
 export interface Column {
   readonly title: string
   /** The column may shrink to this width. Absent: its cells are never shortened. */

@@ -10,12 +10,13 @@ import { renderScreen, type ScreenContent } from "./screen.ts"
 import { openTerminal } from "./terminal.ts"
 import { initialViewState, applyKey } from "./view-state.ts"
 
+/** The flags of `troupe top`. */
 export interface TopOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
 }
 
-/** What a lab adds to the screen. */
+/** The additional content and keys of the screen in a lab. */
 export interface LabExtension {
   /** Called twice a second. */
   readonly observe: () => Promise<Pick<ScreenContent, "client" | "routes">>
@@ -36,7 +37,7 @@ export interface KeyAction {
 
 const redrawDelayMs = 100
 const observeIntervalMs = 500
-/** Ages and the expiry of reports change without an event. */
+/** Interval of redraws without a change in the cluster, because ages increase and reports expire. */
 const refreshIntervalMs = 5_000
 const maxEntries = 5_000
 const maxEventAgeMs = 3_600_000

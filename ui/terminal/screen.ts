@@ -27,6 +27,7 @@ interface ClientResult {
   readonly ok: boolean
 }
 
+/** The size of the terminal in characters. */
 export interface TerminalSize {
   readonly rows: number
   readonly columns: number
@@ -140,7 +141,7 @@ function eventLine({ atMs, severity, text, reason }: TimelineEvent, width: numbe
   )
 }
 
-/** Has one row for each address. Services with a problem come first. */
+/** Renders one row for each address. Services with a problem come first. */
 function serviceTable(
   { client }: ScreenContent,
   { services, atMs }: ViewModel,

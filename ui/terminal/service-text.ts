@@ -1,7 +1,7 @@
 import { formatElapsed } from "../../common/elapsed.ts"
 import type { ServiceModel } from "../model/view-model.ts"
 
-/** Returns `Unknown` if the speakers' status objects cannot be read. */
+/** Returns the value of the STATUS column. It is `Unknown` if the speakers' status objects cannot be read. */
 export function statusOf({
   addresses,
   problem,

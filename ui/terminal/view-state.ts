@@ -10,6 +10,7 @@ export interface ViewState {
   readonly from: number
 }
 
+/** The state at start-up and after Escape. */
 export const initialViewState: ViewState = {
   filter: "",
   isTyping: false,
@@ -18,6 +19,7 @@ export const initialViewState: ViewState = {
   from: 0,
 }
 
+/** Returns true if the text contains the filter, ignoring case. */
 export const matchesFilter = ({ filter }: ViewState, text: string): boolean =>
   text.toLowerCase().includes(filter.toLowerCase())
 

@@ -22,6 +22,7 @@ export interface Experiments {
   readonly change: (wanted: Experiment) => Promise<string>
 }
 
+/** Selects the cluster and the Services that the page shows. Only a lab has `experiments`. */
 export interface ContentOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string

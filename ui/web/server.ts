@@ -34,6 +34,7 @@ export interface DashboardContent {
   readonly plan: (manifests: string) => Plan | { readonly errors: readonly FileError[] }
 }
 
+/** A running dashboard server. */
 export interface Dashboard {
   /** The URL, including the token. */
   readonly address: string

@@ -2,8 +2,10 @@ import type { BgpReason } from "../../../decisions/announcement/bgp.ts"
 import type { Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 
+/** Returns the reasons of a node's layer 2 decision. The list is empty if the Service was rejected before that. */
 export const layer2ReasonsOf = (verdict: ServiceVerdict | undefined): readonly Layer2Reason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.layer2.reasons : []
+/** Returns the reasons of a node's BGP decision. The list is empty if the Service was rejected before that. */
 export const bgpReasonsOf = (verdict: ServiceVerdict | undefined): readonly BgpReason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : []
 

@@ -120,13 +120,13 @@ test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
     web,
   )
   t.is(announcements.layer2, second)
-  t.regex(announcements.election.join("\n"), new RegExp(`${first} is not a candidate: it carries the label`))
-  t.regex(announcements.election.join("\n"), new RegExp(`candidates for 10\\.0\\.0\\.1, the leader first: ${second} `))
+  t.regex(announcements.election.join("\n"), new RegExp(`${first} is not a candidate: it has the label`))
+  t.regex(announcements.election.join("\n"), new RegExp(`candidates for 10\\.0\\.0\\.1 in election order: ${second} `))
   const of = new Map(announcements.nodes.map(({ node, layer2 }) => [node, layer2]))
   t.deepEqual(of.get(second), { announces: true, reasons: ["on all interfaces"] })
-  t.deepEqual(of.get(first), { announces: false, reasons: [`${second} leads`] })
+  t.deepEqual(of.get(first), { announces: false, reasons: [`${second} is elected`] })
   for (const { bgp } of announcements.nodes)
-    t.deepEqual(bgp, { announces: false, reasons: ["no BGPAdvertisement of the pool covers this node"] })
+    t.deepEqual(bgp, { announces: false, reasons: ["no BGPAdvertisement of the pool selects this node"] })
 })
 
 test("BGP shows local endpoints, peers, and a node without a speaker", (t) => {
@@ -144,8 +144,8 @@ test("BGP shows local endpoints, peers, and a node without a speaker", (t) => {
     announcements.nodes.map(({ node, bgp }) => [node, bgp.reasons.join("; ")]),
     [
       ["n1", "none of the advertisement's BGPPeers selects this node"],
-      ["n2", "externalTrafficPolicy is Local and no endpoint that can serve runs on this node"],
-      ["n3", "externalTrafficPolicy is Local and no endpoint that can serve runs on this node"],
+      ["n2", "externalTrafficPolicy is Local and this node has no ready endpoint"],
+      ["n3", "externalTrafficPolicy is Local and this node has no ready endpoint"],
       ["n4", "no speaker Pod runs there"],
     ],
   )

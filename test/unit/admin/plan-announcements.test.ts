@@ -61,7 +61,7 @@ test("a new advertisement predicts the leader that the speakers elect", (t) => {
   t.deepEqual(found.addresses.before, found.addresses.after)
   t.like(found.announcements.layer2, { after: leader("10.0.0.1") })
   t.false("before" in found.announcements.layer2)
-  t.regex(found.announcements.layer2.reasons.join("\n"), /candidates for 10\.0\.0\.1, the leader first/)
+  t.regex(found.announcements.layer2.reasons.join("\n"), /candidates for 10\.0\.0\.1 in election order/)
 })
 
 test("a pool that shrinks moves the address, and with it the leader", (t) => {
@@ -80,10 +80,7 @@ test("a label on the leader's node hands over to the next", (t) => {
   const label = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
   const found = only(t, change([...everything, resource("L2Advertisement", "l2")], node(first, label)).services)
   t.like(found.announcements.layer2, { before: first, after: leader("10.0.0.1", rest) })
-  t.regex(
-    found.announcements.layer2.reasons.join("\n"),
-    new RegExp(`${first} is not a candidate: it carries the label`),
-  )
+  t.regex(found.announcements.layer2.reasons.join("\n"), new RegExp(`${first} is not a candidate: it has the label`))
 })
 
 test("BGP changes list nodes, peers and reasons", (t) => {
@@ -105,7 +102,7 @@ test("BGP changes list nodes, peers and reasons", (t) => {
   const narrow = advertisement({ nodeSelectors: [{ matchLabels: { rack: "2" } }] })
   const stopping = only(t, change([...present, advertisement({})], narrow).services).announcements.bgp
   t.deepEqual([stopping.starts, stopping.stops], [[], [{ prefix: "10.0.0.1/32", peers: ["tor"], nodes: ["n1"] }]])
-  t.deepEqual(stopping.reasons, ["no BGPAdvertisement of the pool covers this node"])
+  t.deepEqual(stopping.reasons, ["no BGPAdvertisement of the pool selects this node"])
   t.deepEqual(change([...present, advertisement({})], advertisement({ peers: ["tor", "spine"] })).services, [])
 })
 
@@ -134,7 +131,7 @@ test("a result that depends on the order of changes gets a note", (t) => {
   const planned = change(present, pool("a", ["10.0.0.128/25"]), pool("b", ["10.0.0.0/25"]))
   t.deepEqual(only(t, planned.services).addresses.after, ["10.0.0.128"])
   t.deepEqual(planned.notes, [
-    "default/web gets 10.0.0.128 step by step, and 10.0.0.1 when the controller sees all at once",
+    "default/web gets 10.0.0.128 if the objects are applied one by one, and 10.0.0.1 if they are applied together",
   ])
 })
 
@@ -195,10 +192,10 @@ test("a drain taint on the leader moves the address, with a reason", (t) => {
     nodes.filter((name) => name !== led),
   )
   for (const [key, text] of [
-    ["troupe.dev/drain", `${led} is not a candidate: it is drained: it carries the taint troupe.dev/drain`],
+    ["troupe.dev/drain", `${led} is not a candidate: it is drained by the taint troupe.dev/drain`],
     [
       "node.kubernetes.io/out-of-service",
-      `${led} is not a candidate: it carries the taint node.kubernetes.io/out-of-service`,
+      `${led} is not a candidate: it has the taint node.kubernetes.io/out-of-service`,
     ],
   ] as const) {
     const tainted = { ...node(led ?? ""), spec: { taints: [{ key, effect: "NoSchedule" }] } }

@@ -69,7 +69,7 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
     spec: { template: { spec: { containers } } },
   }
   server.objects.put(speakers)
-  t.regex((await cleanup("--yes")).error, /speakers still run in metallb-system/)
+  t.regex((await cleanup("--yes")).error, /speakers are still running in metallb-system/)
   server.objects.delete("apps/v1", "DaemonSet", "speaker", ours)
 
   const all = [

@@ -72,7 +72,7 @@ items:
 
 test("cross-object errors have MetalLB's messages and the line of the field", (t) => {
   t.deepEqual(check(pool("a", "10.0.0.0/24") + pool("b", "10.0.0.128-10.0.0.129") + l2), [
-    '14 IPAddressPool metallb-system/b spec.addresses: CIDR "10.0.0.128/31" in pool "b" overlaps with already defined CIDR "10.0.0.0/24"\nthe other one is IPAddressPool metallb-system/a, f:7',
+    '14 IPAddressPool metallb-system/b spec.addresses: CIDR "10.0.0.128/31" in pool "b" overlaps with already defined CIDR "10.0.0.0/24"\nit conflicts with IPAddressPool metallb-system/a, f:7',
   ])
 })
 
@@ -83,7 +83,7 @@ test("an overlap with a pool in the cluster is reported on the pool in the file"
   const { findings } = checkManifests([cluster, ...parsed], [], { ...options, complete: true })
   const found = findings.find(({ text }) => text.includes("overlaps"))
   t.like(found, { file: "f", line: 7, object: "IPAddressPool metallb-system/a" })
-  t.regex(found?.text ?? "", /\nthe other one is IPAddressPool metallb-system\/b, in the cluster$/)
+  t.regex(found?.text ?? "", /\nit conflicts with IPAddressPool metallb-system\/b, in the cluster$/)
 })
 
 test("a status in a manifest is dropped, as an API server drops it", (t) => {
@@ -162,7 +162,7 @@ metadata: {name: bgpextras, namespace: ${namespace}}
 data: {extras: ${text}}
 ---`
   const warning =
-    "warning 5 ConfigMap metallb-system/bgpextras data.extras: configuration for FRR: it does nothing here"
+    "warning 5 ConfigMap metallb-system/bgpextras data.extras: this FRR configuration has no effect in this BGP mode"
   t.deepEqual(check(extras("metallb-system", "route-map x")), [warning])
   t.deepEqual(check(extras("metallb-system", "route-map x"), { mode: "frr" }), [])
   t.deepEqual(check(extras("metallb-system", '""') + extras("elsewhere", "route-map x")), [])
@@ -220,8 +220,8 @@ data:
     ),
     [
       "warning 2 BGPPeer metallb-system/p apiVersion: v1beta1 is deprecated, please use v1beta2",
-      "10 AddressPool metallb-system/old kind: no kind AddressPool in metallb.io: it became IPAddressPool, with advertisements of their own",
-      "warning 16 ConfigMap metallb-system/config: MetalLB's configuration before 0.13, which is no longer read. Convert it with troupe migrate configmap",
+      "10 AddressPool metallb-system/old kind: the group metallb.io has no kind AddressPool. Use an IPAddressPool and an advertisement instead",
+      "warning 16 ConfigMap metallb-system/config: This format of MetalLB before 0.13 is no longer read. Convert it with troupe migrate configmap",
     ],
   )
 })
@@ -231,8 +231,8 @@ test("files that are not manifests are reported", (t) => {
     ["a: [\n", "2: not YAML: Flow sequence in block collection must be sufficiently indented and end with a ]"],
     ["a: 1\na: 2\n", "2: not YAML: Map keys must be unique"],
     ["- 1\n", "1: the document is not an object"],
-    ["\nkind: Service\n", "2: a Service without apiVersion"],
-    ["spec: {}\n", "1: an object without kind"],
+    ["\nkind: Service\n", "2: the Service has no apiVersion"],
+    ["spec: {}\n", "1: the object has no kind"],
   ] as const)
     t.deepEqual(check(text), [expected])
   t.deepEqual(check("---\n# nothing\n---\n"), [])
@@ -255,7 +255,7 @@ test("invalid annotations are errors, and unknown ones are warnings", (t) => {
   t.deepEqual(check(around + annotated('troupe.dev/med: "10", example.com/med: "x"')), [])
   t.deepEqual(check(around + annotated('troupe.dev/med: "ten", troupe.dev/MED: "10"')), [
     '22 BGPAdvertisement metallb-system/a metadata.annotations: invalid troupe.dev/med "ten": must be 0 to 4294967295',
-    "warning 22 BGPAdvertisement metallb-system/a metadata.annotations: a BGPAdvertisement has no annotation troupe.dev/MED; there are troupe.dev/med, troupe.dev/as-path-prepend",
+    "warning 22 BGPAdvertisement metallb-system/a metadata.annotations: a BGPAdvertisement has no annotation troupe.dev/MED. Available: troupe.dev/med, troupe.dev/as-path-prepend",
   ])
 })
 

@@ -268,7 +268,7 @@ test("invalid and duplicate names fail the conversion", (t) => {
     `address-pools: [${names.map((name, i) => `{name: ${name}, protocol: layer2, addresses: [10.0.${i}.0/24]}`).join(", ")}]`
   t.is(
     errorOf(pools("My_Pool", "my-pool")),
-    "two would become IPAddressPool metallb-system/my-pool: give one of them another name",
+    "two entries would become IPAddressPool metallb-system/my-pool. Rename one of them.",
   )
   t.regex(errorOf(pools("first pool")), /^IPAddressPool metallb-system\/first pool: Invalid value: "first pool": /)
   t.regex(errorOf(pools("pool_")), /^IPAddressPool metallb-system\/pool-: Invalid value: /)
@@ -316,7 +316,7 @@ test("the ConfigMap is found among other documents, and in a List", (t) => {
   t.is(migrateConfigMap(others + config, false).ok, true)
   t.is(migrateConfigMap(`${config}\n---\n`, false).ok, true)
   t.is(migrateConfigMap(JSON.stringify({ kind: "List", items: [parse(config)] }), false).ok, true)
-  t.regex(errorOf(`${config}\n---\n${config}`, false), /^2 ConfigMaps with a configuration: give one of them$/)
+  t.regex(errorOf(`${config}\n---\n${config}`, false), /^2 ConfigMaps have the key config\. Pass only one of them\.$/)
 })
 
 test("misspelled keys are reported, and an empty configuration is an error", (t) => {
@@ -324,6 +324,6 @@ test("misspelled keys are reported, and an empty configuration is an error", (t)
   t.deepEqual(result.ok && result.value.unknown, ["peer", "address-pools[0].adresses"])
   t.is(
     errorOf("address-pool: [{name: a}]"),
-    "the configuration has no peers and no address-pools; there is only address-pool",
+    "the configuration has no peers and no address-pools, only the unknown keys address-pool",
   )
 })

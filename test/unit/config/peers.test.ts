@@ -1,4 +1,5 @@
 import test from "ava"
+import { keepSecret } from "../../../kubernetes/client/facts/secret.ts"
 import { compile } from "../../../config/compile.ts"
 import type { BGPPeerSpec, SecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
@@ -90,6 +91,11 @@ test("an annotation enables TTL security", (t) => {
     const want = `parsing peer p invalid troupe.dev/ttl-security-hops ${JSON.stringify(text)}: must be 1 to 254`
     t.is(result.ok ? "" : result.error[0]?.text, want)
   }
+})
+
+test("a Secret with an empty password turns TCP MD5 off", (t) => {
+  const secret = keepSecret()({ metadata: { name: "s" }, type: "kubernetes.io/basic-auth", data: { password: "" } })
+  t.deepEqual(read({ passwordSecret: { name: "s" } }, [secret]), read({}))
 })
 
 test("a password from a Secret gives the same opaque object for the same text", (t) => {

@@ -22,6 +22,7 @@ const views = [
   { id: "plan", name: "Plan" },
 ] as const
 
+/** The root component: header, navigation, the selected view, and the details of a Service. */
 export function App() {
   const { model, changes, lost, report } = useCluster()
   const place = useRoute()

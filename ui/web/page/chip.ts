@@ -4,7 +4,7 @@ import type { ServiceModel } from "../../model/view-model.ts"
 import { shortName } from "./format.ts"
 import { hrefOf } from "./route.ts"
 
-/** What a map highlights. */
+/** The selection and level of detail of the map. */
 export interface Focus {
   /** The view that links stay in. */
   readonly view: string

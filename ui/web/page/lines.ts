@@ -35,7 +35,7 @@ export function Lines({
   </svg>`
 }
 
-/** A line to a second row would pass through the first, and suggest a link that does not exist. */
+/** Returns true if the cards fit in one row. A line to a second row would cross the first and suggest a wrong link. */
 const isOneRow = (map: HTMLElement, selector: string): boolean =>
   new Set([...map.querySelectorAll(selector)].map((card) => card.getBoundingClientRect().top)).size === 1
 

@@ -23,6 +23,7 @@ function read(): Route {
   }
 }
 
+/** Returns the current route, and renders the component again when the URL fragment changes. */
 export function useRoute(): Route {
   const [place, setPlace] = useState(read)
   useEffect(() => {

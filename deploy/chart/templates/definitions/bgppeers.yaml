@@ -59,7 +59,7 @@ spec:
               properties:
                 bfdProfile:
                   type: string
-                  description: "BFDProfile to watch the session with. Absent: no BFD."
+                  description: Name of the BFDProfile that monitors the session. If empty, BFD is off.
                 ebgpMultiHop:
                   type: boolean
                   description: The peer is more than one hop away.
@@ -74,7 +74,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 4294967295
-                  description: AS number of our end of the session.
+                  description: Local AS number.
                 nodeSelectors:
                   type: array
                   description: "Nodes that open the session. Empty: all nodes."
@@ -164,11 +164,11 @@ spec:
               type: object
               required:
                 - myASN
-              description: The BGP router to talk to.
+              description: A BGP session that the selected nodes open to a router.
               properties:
                 bfdProfile:
                   type: string
-                  description: "BFDProfile to watch the session with. Absent: no BFD."
+                  description: Name of the BFDProfile that monitors the session. If empty, BFD is off.
                 connectTime:
                   type: string
                   description: Delay before connecting again, as a duration of whole seconds.
@@ -196,7 +196,7 @@ spec:
                   description: The peer is more than one hop away.
                 enableGracefulRestart:
                   type: boolean
-                  description: The peer keeps our routes while a session restarts (RFC 4724). Cannot be changed.
+                  description: The peer keeps the node's routes while a session restarts (RFC 4724). Cannot be changed.
                   x-kubernetes-validations:
                     - message: EnableGracefulRestart cannot be changed after creation
                       rule: self == oldSelf
@@ -220,7 +220,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 4294967295
-                  description: AS number of our end of the session.
+                  description: Local AS number.
                 nodeSelectors:
                   type: array
                   description: "Nodes that open the session. Empty: all nodes."

@@ -50,7 +50,7 @@ spec:
               type: object
             spec:
               type: object
-              description: Which pools to announce by ARP and NDP, from where.
+              description: The pools to announce by ARP and NDP, with the nodes and interfaces.
               properties:
                 interfaces:
                   type: array
@@ -59,7 +59,7 @@ spec:
                     type: string
                 ipAddressPoolSelectors:
                   type: array
-                  description: Pools whose labels match any of these. With no pool chosen by name or label, all pools are meant.
+                  description: Pools whose labels match any of these. If no pool is selected by name or label, all pools are.
                   items:
                     type: object
                     description: Matches when all its terms match; an empty selector matches everything.

@@ -75,7 +75,7 @@ test("a drain by command loses no request and survives actor crashes", async (t)
     t.like(layer2Of(status), { service: "default/web-0", protocol: "layer2", state: "moved", to: "bravo" })
     t.deepEqual(
       it.api.events.filter(({ reason }) => reason === "handedOver").map(({ message }) => message),
-      [`node "charlie" has handed over ${web} on eth0 (it is drained: \`troupe drain\` was run there) to "bravo"`],
+      [`node "charlie" has handed over ${web} on eth0 (it was drained with \`troupe drain\`) to "bravo"`],
     )
     for (const path of ["/speaker/announcer", "/speaker/layer2", "/speaker/cluster", "/speaker/api"]) {
       t.true(await it.killActor("charlie", path))

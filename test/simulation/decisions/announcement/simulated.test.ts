@@ -60,7 +60,7 @@ for (const [what, awayMs] of [
       await stays(it, "bravo", 20_000)
       for (const host of ["alpha", "bravo", "charlie"]) {
         t.true(
-          (await reasons(it, host)).includes(`kept: sticky, bravo has claimed ${web} in epoch 2`),
+          (await reasons(it, host)).includes(`election policy sticky: bravo has claimed ${web} in epoch 2`),
           `seed ${seed}: ${host}`,
         )
       }
@@ -99,7 +99,7 @@ test("sticky: a gossip partition moves nothing and leaves no claim behind", asyn
     it.mendGossip()
     await it.sim.runFor(70_000)
     await stays(it, "charlie", 3000)
-    t.true((await reasons(it, "alpha")).includes(`kept: sticky, charlie has claimed ${web} in epoch 1`))
+    t.true((await reasons(it, "alpha")).includes(`election policy sticky: charlie has claimed ${web} in epoch 1`))
   })
 })
 
@@ -116,7 +116,10 @@ test("sticky: both sides of a full partition answer, and one keeps the address a
     await it.sim.runFor(2000)
     await stays(it, "charlie", 75_000)
     for (const host of it.hosts) {
-      t.true((await reasons(it, host)).includes(`kept: sticky, charlie has claimed ${web} in epoch 1`), `seed ${seed}`)
+      t.true(
+        (await reasons(it, host)).includes(`election policy sticky: charlie has claimed ${web} in epoch 1`),
+        `seed ${seed}`,
+      )
     }
   })
 })
@@ -132,7 +135,7 @@ test("sticky: after a simultaneous restart of all speakers, all follow the hash"
     await it.answeredBy("charlie", 20_000)
     await it.sim.runFor(claimedMs)
     await stays(it, "charlie", 5000)
-    t.true((await reasons(it, "alpha")).some((reason) => reason.startsWith("kept: sticky, charlie")))
+    t.true((await reasons(it, "alpha")).some((reason) => reason.startsWith("election policy sticky: charlie")))
   })
 })
 
@@ -167,7 +170,7 @@ test("sticky: a node that was drained does not get its address back", async (t) 
     await it.answeredBy("charlie", 1000)
     await it.sim.runFor(1000)
     const taken = it.logged("serviceAnnounced").findLast(({ host }) => host === "charlie")
-    t.deepEqual(taken?.fields["reasons"], [`kept: sticky, charlie has claimed ${web} in epoch 2`])
+    t.deepEqual(taken?.fields["reasons"], [`election policy sticky: charlie has claimed ${web} in epoch 2`])
   })
 })
 
@@ -193,7 +196,7 @@ test("policies are off while the ring has a foreign speaker, and on again withou
       ["charlie", true],
     ].sort(([a]) => (a === it.logged("electionPolicies").at(-2)?.host ? -1 : 1)),
   )
-  t.true((await reasons(it, "bravo")).some((reason) => reason.startsWith("kept: sticky, charlie")))
+  t.true((await reasons(it, "bravo")).some((reason) => reason.startsWith("election policy sticky: charlie")))
   t.deepEqual((await it.status("charlie"))?.policies, { state: "on", claims: 1 })
 })
 
@@ -222,7 +225,11 @@ test("spread: addresses are balanced, and a node that leaves and returns moves o
     it.start("charlie")
     await it.sim.runFor(10_000)
     t.deepEqual(await answeredBy(it), before, `seed ${seed}`)
-    t.true((await reasons(it, "alpha")).some((reason) => /^spread: (alpha|bravo|charlie) has 4 of 12/.test(reason)))
+    t.true(
+      (await reasons(it, "alpha")).some((reason) =>
+        /^election policy spread: (alpha|bravo|charlie) has 4 of 12/.test(reason),
+      ),
+    )
   })
 })
 

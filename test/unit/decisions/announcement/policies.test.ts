@@ -69,7 +69,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: the node with a claim leads",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
-    "kept: sticky, alpha has claimed 192.0.2.10 in epoch 1",
+    "election policy sticky: alpha has claimed 192.0.2.10 in epoch 1",
   ],
   [
     "sticky: no node has a claim",
@@ -81,13 +81,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: of two claims the newer",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
     ["bravo", "alpha", "charlie"],
-    "kept: sticky, bravo has claimed 192.0.2.10 in epoch 3",
+    "election policy sticky: bravo has claimed 192.0.2.10 in epoch 3",
   ],
   [
     "sticky: of two of the same epoch the first by the hash",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
     ["bravo", "alpha", "charlie"],
-    "kept: sticky, bravo has claimed 192.0.2.10 in epoch 2",
+    "election policy sticky: bravo has claimed 192.0.2.10 in epoch 2",
   ],
   [
     "sticky goes before a preference",
@@ -96,7 +96,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "bravo", "charlie"],
-    "kept: sticky, alpha has claimed 192.0.2.10 in epoch 1",
+    "election policy sticky: alpha has claimed 192.0.2.10 in epoch 1",
   ],
   [
     "sticky: the claim of a node that is not a candidate",
@@ -106,19 +106,19 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       around: { speakers: new Set(["bravo", "charlie"]) },
     },
     ["charlie", "bravo"],
-    "alpha is not a candidate: its speaker is not a living member of the gossip ring",
+    "alpha is not a candidate: its speaker is not a live gossip member",
   ],
   [
     "spread: its place",
     { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
-    "spread: bravo has 3 of 1 addresses with this policy",
+    "election policy spread: bravo has 3 of 1 addresses with this policy",
   ],
   [
     "both: a claim goes before the place",
     { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
     ["charlie", "bravo", "alpha"],
-    "kept: sticky, charlie has claimed 192.0.2.10 in epoch 1",
+    "election policy sticky: charlie has claimed 192.0.2.10 in epoch 1",
   ],
   [
     "subnet-aware: a node in the subnet leads",
@@ -182,7 +182,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "two advertisements, one without sticky: it does not count",
     { advertisements: [withPolicies("sticky"), l2({ name: "other" })], facts: on({ alpha: claims(1) }) },
     ["charlie", "bravo", "alpha"],
-    "election policy sticky does not count: other also selects the Service and does not ask for it",
+    "election policy sticky is ignored, because other also selects the Service and does not set it",
   ],
   [
     "two advertisements that both request it",
@@ -191,7 +191,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "charlie", "bravo"],
-    "kept: sticky, alpha has claimed 192.0.2.10 in epoch 1",
+    "election policy sticky: alpha has claimed 192.0.2.10 in epoch 1",
   ],
   [
     "off: a foreign speaker",
@@ -203,7 +203,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "off where nothing is known of the others",
     { advertisements: [withPolicies("sticky")] },
     ["charlie", "bravo", "alpha"],
-    "election policy sticky is not evaluated here, because it depends on gossip; `troupe status layer2` has the leader",
+    "election policy sticky is not evaluated here, because it depends on gossip; `troupe status layer2` shows the elected node",
   ],
 ]
 for (const [name, input, order, text] of table) {
