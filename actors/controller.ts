@@ -13,7 +13,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 /** The settings of the controller's supervision tree. */
 export interface ControllerConfig extends Pick<AllocatorConfig, "retention" | "probeStore"> {
   readonly api: ClusterApi
-  /** `--lb-class`: the class of the managed Services. Absent: Services without a class are managed. */
+  /** The class of the managed Services (`--lb-class`). If absent, Services without a class are managed. */
   readonly loadBalancerClass?: string
   /** The namespace of the custom resources, for messages. */
   readonly namespace?: string
@@ -37,7 +37,7 @@ type Self = Context<Message>
 
 interface ControllerState {
   readonly config: ControllerConfig
-  /** Empty on a standby. */
+  /** The running children. Empty in a standby controller. */
   readonly children: readonly ActorRef<never>[]
   /** The paths of the children that are stopping. */
   readonly leaving: ReadonlySet<string>

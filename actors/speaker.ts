@@ -214,7 +214,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         livenessConfig: config.livenessConfig,
         settleMs: config.settleMs ?? 2000,
       }),
-      // The initial list arrives at once, and a dropped object would be missing until it changes.
+      // The mailbox is large because the initial list arrives at once. A dropped object would be missing until it changes.
       mailbox: { capacity: 1_000_000, overflow: "drop-newest" },
       started: () => ({ kind: "announcer-started" }),
     })

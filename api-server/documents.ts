@@ -8,8 +8,8 @@ import { finish, respond, respondText } from "./respond.ts"
 import { PageNotFound } from "./routes.ts"
 
 /**
- * Serves health, version, discovery and OpenAPI paths. Returns true if it handled the request. @@throws {PageNotFound} for an
- * unknown discovery or OpenAPI path.
+ * Serves health, version, discovery and OpenAPI paths. Returns true if it handled the request.
+ * @throws {PageNotFound} for an unknown discovery or OpenAPI path.
  */
 export function serveNonResourcePath(
   registry: KindRegistry,

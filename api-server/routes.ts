@@ -6,7 +6,7 @@ import { servedSubresources } from "./subresources.ts"
 export interface ResourcePath {
   readonly kind: ServedKind
   readonly namespace: string
-  /** Empty for the collection. */
+  /** The object's name. Empty for a request on the collection. */
   readonly name: string
   readonly subresource: string
 }

@@ -310,7 +310,7 @@ function perform(state: GossipState, effect: Effect, context: Gossip): GossipSta
       logJoin(effect, context)
       return state
     case "members-changed":
-      return state // Published once, after the step.
+      return state // The member list is published once, after the whole step.
     default:
       return unreachable(effect)
   }
@@ -398,5 +398,5 @@ function countersOf(state: GossipState): GossipCounters {
 }
 
 function unreachable(value: never): never {
-  throw new Error(`no such case: ${String(value)}`)
+  throw new Error(`unhandled case: ${String(value)}`)
 }

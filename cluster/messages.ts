@@ -45,7 +45,7 @@ export interface VerifyRequest {
 export interface VerifyResult {
   readonly kind: "verified"
   readonly name: string
-  /** `unknown`: the member has no known address, or too many verifications are pending. */
+  /** The outcome is `unknown` if the member has no known address, or if too many verifications are pending. */
   readonly outcome: "alive" | "silent" | "unknown"
 }
 
@@ -53,7 +53,7 @@ export interface VerifyResult {
 export interface Keyring {
   /** The primary secret first. The others are used only toward a node that uses them. */
   readonly active: readonly Uint8Array[]
-  /** Never used for sending. */
+  /** Secrets that are still accepted, but never used for sending. */
   readonly retired: readonly Uint8Array[]
 }
 

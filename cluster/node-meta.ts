@@ -175,7 +175,7 @@ export interface NodeMeta {
   readonly macs: readonly string[]
   /** The subnets of those interfaces. Absent until they are known. */
   readonly subnets?: MetaSubnets
-  /** The addresses that this node keeps under the `sticky` policy. Absent: its earlier claims still apply. */
+  /** The addresses that this node keeps under the `sticky` policy. If absent, its earlier claims still apply. */
   readonly claims?: readonly MetaClaim[]
   /** The node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true

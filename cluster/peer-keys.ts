@@ -26,7 +26,8 @@ export class PeerKeys {
   /** Records the key of a message that was decrypted, so unauthenticated senders add no entries. */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // The first two keys are derived from the primary secret. Not every node has a newer secret yet.
+    // The first two keys are derived from the primary secret, and the second is that of MetalLB v0.16. It becomes the default
+    // once a peer uses it. Keys of other secrets do not, because not every node has them yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxRingSize) this.#byAddress.clear()

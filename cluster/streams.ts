@@ -63,7 +63,7 @@ const isSameTable = (a: PushPull, b: PushPull): boolean =>
 export class Streams {
   readonly #options: StreamsOptions
   readonly #streams = new Map<string, Stream>()
-  /** In arrival order. */
+  /** The inbound streams, in arrival order. */
   readonly #inbound = new Map<string, InboundStream>()
   #heldBytes = 0
   /** The last push/pull message that was sent, with its encoding. */

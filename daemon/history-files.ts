@@ -6,7 +6,7 @@ import { describeSystemError } from "../common/output.ts"
 
 /** New lines are dropped while this many characters are queued. */
 const maxQueuedCharacters = 4 * 1024 * 1024
-/** Half of Node's maximum string length. */
+/** Limits each file read to half of Node's maximum string length. */
 const maxReadBytes = 256 * 1024 * 1024
 
 /**

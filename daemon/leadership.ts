@@ -19,7 +19,7 @@ export interface Leadership {
   readonly role: () => "leader" | "standby"
   /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
-  /** Checks the clock, so it is also false in a process that has just resumed from a long pause. */
+  /** Returns true while this controller leads. It checks the clock, so it is false right after a long pause. */
   readonly leading: () => boolean
   /** Returns why this controller cannot become the leader, or undefined if it can. */
   readonly notReady: () => string | undefined

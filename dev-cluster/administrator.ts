@@ -14,7 +14,7 @@ interface CommandOptions {
 export interface Administrator {
   kubectl(args: readonly string[], options?: CommandOptions): Promise<string>
   helm(args: readonly string[], options?: CommandOptions): Promise<string>
-  /** `kubectl apply` of these objects. */
+  /** Runs `kubectl apply` with these objects. */
   apply(objects: readonly object[]): Promise<void>
 }
 

@@ -6,8 +6,8 @@ import { program } from "./programs/build.ts"
 import { writeFrrImage } from "./frr-image.ts"
 
 /**
- * Writes the image archives that nodes import, because there is no registry. @@throws {Error} if this machine's architecture is
- * not supported.
+ * Writes the image archives that nodes import, because there is no registry.
+ * @throws {Error} if this machine's architecture is not supported.
  */
 export async function writeImages(directory: string, { frr }: { readonly frr: boolean }): Promise<void> {
   fs.mkdirSync(directory, { recursive: true })

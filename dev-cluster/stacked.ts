@@ -42,7 +42,7 @@ export function etcdMemberArguments(host: Host, members: readonly Host[]): reado
   const peerUrl = ({ address }: Host) => `http://${address}:2380`
   return [
     `--name=${host.name}`,
-    "--pre-vote", // the default since etcd 3.5
+    "--pre-vote", // This is the default since etcd 3.5.
     "--listen-client-urls=http://0.0.0.0:2379",
     `--advertise-client-urls=http://${host.address}:2379`,
     `--listen-peer-urls=${peerUrl(host)}`,

@@ -15,7 +15,7 @@ export interface InterfaceSettings {
   readonly proxyArp: boolean
 }
 
-/** Matches `Environment.host`, which documents the methods. */
+/** Reads the host's network configuration. `Environment.host` has the same shape, and documents the methods. */
 export interface HostPort {
   settings(interfaceName: string): SyscallResult<InterfaceSettings>
   neighbours(limit: number): SyscallResult<readonly Neighbour[]>
@@ -79,6 +79,6 @@ function accepts(from: string, to: string, interfaceIndex: number): SyscallResul
   if (request === undefined) return plainSyscallFailure(operation, errno.invalid)
   const response = withNetlink((fd) => queryNetlink(fd, request, netlinkType.newRoute, operation))
   if (response.ok) return { ok: true, value: true }
-  // EINVAL since Linux 6.14, EXDEV before.
+  // A rejected packet gives EINVAL since Linux 6.14, and EXDEV before.
   return ["EINVAL", "EXDEV"].includes(response.error.code) ? { ok: true, value: false } : response
 }

@@ -39,7 +39,7 @@ export function withIcmpv6(
   try {
     const bound = setTcpOptions(fd, { device }, "::")
     if (!bound.ok) return bound
-    // RFC 4861 §6.1: a hop limit of 255 proves that it comes from this link.
+    // A hop limit of 255 proves that the message comes from this link (RFC 4861 §6.1).
     const hops = setIntegerOption(fd, level.ipv6, ipv6Option.multicastHops, 255, "the hop limit of ICMPv6")
     if (!hops.ok) return hops
     // This host must not receive its own Router Advertisements.

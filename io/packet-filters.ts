@@ -121,9 +121,9 @@ const connections6: readonly BpfInstruction[] = [
 /** SKF_AD_OFF + SKF_AD_IFINDEX: a load from this offset gives the index of the interface that the frame belongs to. */
 const interfaceIndexOffset = 0xfffff008
 
-/** SKF_AD_OFF + SKF_AD_PKTTYPE. */
+/** A load from this offset gives the packet type (SKF_AD_OFF + SKF_AD_PKTTYPE). */
 const packetTypeOffset = 0xfffff004
-/** PACKET_OTHERHOST, see packet(7). */
+/** The packet type of a frame for another host (PACKET_OTHERHOST in packet(7)). */
 const otherHost = 3
 
 /**

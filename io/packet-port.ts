@@ -5,7 +5,7 @@ import { done, type SyscallResult } from "./outcome.ts"
 import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSocket } from "./packet-socket.ts"
 import type { Cancel, RawLoop } from "./raw-loop.ts"
 
-/** Matches `Environment.packets`, which documents the methods. */
+/** Opens packet sockets. `Environment.packets` has the same shape, and documents the methods. */
 export interface PacketPort {
   interfaces(source?: "cached"): SyscallResult<readonly NetworkInterface[]>
   watchInterfaces(changed: () => void): SyscallResult<Cancel>

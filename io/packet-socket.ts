@@ -38,7 +38,7 @@ export class PacketSocket {
   readonly #out = new Uint8Array(maxFrameBytes)
   #open = true
 
-  /** Use `openPacketSocket`. */
+  /** Do not call this directly. Use `openPacketSocket`. */
   constructor(
     fd: number,
     interfaceIndex: number,

@@ -104,7 +104,7 @@ function usedMs(): number {
  * for them on a busy node would suffer priority inversion. Call it before starting real-time threads.
  */
 export function disableParallelGc(): void {
-  // Applies to the young generation.
+  // This flag applies to the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
   // Set at run time, this flag affects only the sweeping of Node's native objects.
   v8.setFlagsFromString("--single-threaded-gc")

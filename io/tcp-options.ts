@@ -19,7 +19,7 @@ export interface TcpAoKey {
   readonly receiveId: number
 }
 
-/** TCP_MD5SIG_MAXKEYLEN, TCP_AO_MAXKEYLEN. */
+/** Linux's limit for a key (TCP_MD5SIG_MAXKEYLEN and TCP_AO_MAXKEYLEN). */
 const maxKeyBytes = 80
 /** IFNAMSIZ without the NUL. The kernel truncates longer names, which could select another interface. */
 const maxInterfaceNameBytes = 15

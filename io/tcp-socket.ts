@@ -174,5 +174,5 @@ function bindSource(fd: number, address: string, source: string): SyscallResult<
   return { ok: false, error: { code: "EADDRNOTAVAIL", message: `address "${source}" doesn't exist on this host` } }
 }
 
-/** fe80::/10, RFC 4291 §2.5.6. */
+/** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6). */
 const isLinkLocal = (address: string): boolean => /^fe[89ab][0-9a-f]:/i.test(address)

@@ -24,7 +24,7 @@ export interface DatagramHandlers {
   datagram(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata): void
   error(error: SystemError): void
 }
-/** Matches `Environment.datagrams`. */
+/** Opens UDP sockets. `Environment.datagrams` has the same shape, and documents the methods. */
 export interface DatagramPort {
   open(at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket>
 }
@@ -59,7 +59,7 @@ export class UdpSocket {
   #target: { readonly to: Endpoint; readonly address: Uint8Array } | undefined
   #open = true
 
-  /** Use `datagramPort`. */
+  /** Do not call this directly. Use `datagramPort`. */
   constructor(fd: number, version: Version, loop: RawLoop, on: DatagramHandlers) {
     this.#fd = fd
     this.#version = version

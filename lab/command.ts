@@ -25,8 +25,8 @@ export interface LabOptions {
 }
 
 /**
- * Runs `troupe lab`, cleans up, and returns the exit code. @@throws {UserError} if an option is invalid or a prerequisite is
- * missing.
+ * Runs `troupe lab`, cleans up, and returns the exit code.
+ * @throws {UserError} if an option is invalid or a prerequisite is missing.
  */
 export async function labCommand(options: LabOptions): Promise<number> {
   if (!isLabName(options.name)) throw new UserError(`--name ${options.name}: use lowercase letters, digits and dashes`)

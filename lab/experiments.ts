@@ -9,7 +9,7 @@ import { onSegment, serviceIps } from "./observe.ts"
 /** Time limit for a fail-over. */
 const failoverTimeoutMs = 15_000
 
-/** Returns the faults that the lab's page can inject: a killed speaker, a cut link, and cut gossip. */
+/** Returns the failures that the lab's page can inject: a killed speaker, a cut link, and cut gossip. */
 export function createExperiments(lab: Lab): Experiments {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout

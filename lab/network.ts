@@ -27,8 +27,8 @@ export async function buildNetwork(lab: Layout): Promise<void> {
 }
 
 /**
- * Creates a namespace for each host on one segment, and the link between client and router. @@throws {UserError} if a namespace
- * or link cannot be created.
+ * Creates a namespace for each host on one segment, and the link between client and router.
+ * @throws {UserError} if a namespace or link cannot be created.
  */
 export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise<void> {
   for (const host of hosts) {

@@ -40,7 +40,8 @@ export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
 
 /**
  * Replaces this process by the same command in a new user and mount namespace. It stays in the machine's network namespace, so
- * that a browser and kubectl reach the web page and the API server. @@throws {UserError} if the process cannot be replaced.
+ * that a browser and kubectl reach the web page and the API server.
+ * @throws {UserError} if the process cannot be replaced.
  */
 export function restartInUserNamespace(): never {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]

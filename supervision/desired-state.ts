@@ -27,7 +27,7 @@ export interface StateUpdate<Header, Key, Value> {
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
 
-/** Asks the owner for the full state of a topic. */
+/** Requests the full state of a topic from its owner. */
 export interface Resync {
   readonly kind: "resync"
   readonly topic: string
@@ -125,7 +125,7 @@ export class Replica<Header, Key, Value> {
 
   /**
    * Applies an update and returns the keys that changed, each with its previous value. Returns undefined for a version check
-   * and after a gap. After a gap, the replica keeps its state and asks the owner for the full state.
+   * and after a gap. After a gap, the replica keeps its state and requests the full state from the owner.
    */
   apply(
     update: StateUpdate<Header, Key, Value>,

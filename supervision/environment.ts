@@ -148,7 +148,7 @@ export interface TcpAuthentication {
   /** The master key, at most 80 bytes in UTF-8. */
   readonly key: string
   readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
-  /** KeyIDs, 0 … 255. */
+  /** The KeyID of sent segments. KeyIDs range from 0 to 255. */
   readonly sendId: number
   readonly receiveId: number
 }

@@ -12,7 +12,7 @@ interface Child extends SupervisedChild {
   readySinceMs: number | undefined
   restarts: number
   lastError: string | undefined
-  /** Absent between an exit and the restart. */
+  /** The running incarnation. Undefined between an exit and the restart. */
   cell: ActorCell | undefined
   /** The pending restart that includes this child, if any. */
   plan: RestartPlan | undefined

@@ -24,7 +24,7 @@ import type { RetentionSync } from "./retention-sync.ts"
 /** The allocator's settings, and the actors that it sends to. */
 export interface AllocatorConfig {
   readonly writer: ActorRef<WriterMessage>
-  /** Absent: no history is recorded. */
+  /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** Only Services of this class are managed. Empty selects Services without a class. */
   readonly loadBalancerClass: string
@@ -87,7 +87,7 @@ export interface AllocatorState {
   /** Services that wait for a decision. */
   readonly converging: ReconcileQueue
   readonly reservations: Reservations
-  /** Undefined until the initial list is complete, and without a store. */
+  /** Keeps retained addresses in their ConfigMap. Undefined until the initial list is complete, and if retention is off. */
   retentionSync: RetentionSync | undefined
   readonly probes: ProbeCoordinator | undefined
   /** Services that wait for the pool of their retained address. Defined only shortly after a pool was created. */

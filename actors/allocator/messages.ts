@@ -68,7 +68,7 @@ export interface PoolDirectory {
 }
 
 export interface ReconcileResult {
-  /** `retry`: a pool was unavailable, and no decision was made. */
+  /** The result is `retry` if a pool was unavailable, so that no decision was made. */
   readonly kind: "done" | "retry"
   readonly assignment: ServiceAssignment | undefined
   /** True if no pool holds an address for this Service other than those in `assignment`. */
@@ -124,7 +124,7 @@ export type AllocatorContext = Context<AllocatorMessage | AllocatorInternal>
 
 /** The values of the allocator's metrics. */
 export interface AllocatorMetrics {
-  /** Sorted by name. */
+  /** The usage of each pool, sorted by name. */
   readonly pools: readonly {
     readonly pool: string
     readonly total: bigint

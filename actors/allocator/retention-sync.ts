@@ -50,7 +50,7 @@ export class RetentionSync {
     this.sync()
   }
 
-  /** Schedules the next `sync`. Call it after every message. `canWrite`: the table covers all existing Services. */
+  /** Schedules the next `sync`. Call it after every message. `canWrite` is true once the table covers all existing Services. */
   schedule(canWrite: boolean): void {
     this.#canWrite = canWrite
     if (this.#running !== undefined) return

@@ -43,7 +43,7 @@ export interface ServiceAllocationConfig {
   readonly key: ServiceKey
   readonly allocator: ActorRef<AllocatorInternal>
   readonly writer: ActorRef<WriterMessage>
-  /** Absent: no history is recorded. */
+  /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
 }
 

@@ -25,7 +25,7 @@ interface Entry extends PendingWrite {
   readonly service: ServiceFacts
   /** The precondition for the write: the watched version, or that of our own later write. */
   readonly resourceVersion: string
-  /** `delayed`: the write failed. It is retried after a backoff, or at once when the Service changes. */
+  /** The phase is `delayed` after a failed write. It is retried after a back-off, or at once when the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The latest decision made while a write was in flight. */
   readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredStatus }

@@ -158,7 +158,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       )
     case "service-reports":
     case "silent-nodes":
-      return // for the controller
+      return // Only the controller watches these resources.
     case "synced":
       return onSynced(state, message, context)
     case "connection":

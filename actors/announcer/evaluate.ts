@@ -93,7 +93,7 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
   const { facts, pending } = state
   const change = compareViews(before, view)
   if (change === "all") return queueAll(state)
-  // Reports say how many nodes advertise a Service, which also depends on the nodes that each BGPPeer selects.
+  // Reports include the number of nodes that advertise a Service, which also depends on the nodes that each BGPPeer selects.
   const { peers } = view.snapshot
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)

@@ -98,7 +98,7 @@ export function withContested(
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const compared = new Map([...members.compared].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Many contested addresses cause one request.
+  // Send one push/pull request per member, however many addresses it contests.
   if (compared.has(by)) return { next: members, syncWith: undefined }
   return { next: { ...members, compared: compared.set(by, nowMs) }, syncWith: by }
 }

@@ -7,7 +7,7 @@ import type { ServiceOutcome } from "./service.ts"
 /** This speaker's facts about one Service, for `troupe diagnose`. */
 export interface ServiceDetails {
   readonly kind: "get-service-details"
-  /** Absent if the Service does not exist or belongs to another load balancer. */
+  /** The Service's details. Absent if it does not exist or belongs to another load balancer. */
   readonly known?: ProbedService
   /** Gossip members by name. Empty if gossip is off or has not reported yet. */
   readonly members: ReadonlyMap<string, Member>

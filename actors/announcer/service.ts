@@ -61,7 +61,7 @@ interface ServiceConfig {
 
 interface ServiceState {
   readonly config: ServiceConfig
-  /** Undefined before the first decision. */
+  /** The previous decision. Undefined before the first one. */
   readonly last?: { readonly announcement: Announcement | undefined; readonly warnings: readonly string[] }
 }
 

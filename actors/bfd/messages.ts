@@ -17,7 +17,7 @@ export interface BfdSessionId {
   readonly local?: string
   /** Required for link-local peers. Leave it out for a multihop session. */
   readonly interface?: string
-  /** The name of the VRF's device, to which the session's sockets are bound. Absent: the default VRF. */
+  /** The name of the VRF's device, to which the session's sockets are bound. Absent for the default VRF. */
   readonly vrf?: string
   readonly multihop: boolean
   /** Use multihop only if the peer is not in a connected subnet. Reports give the result in `multihop`. */
@@ -92,7 +92,7 @@ export interface BfdRemoteReport {
   readonly state: State
   readonly diagnostic: string
   readonly detectMultiplier: number
-  /** Milliseconds. */
+  /** The peer's intervals, in milliseconds. */
   readonly transmitInterval: number
   readonly receiveInterval: number
   readonly echoInterval: number

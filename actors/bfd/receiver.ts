@@ -52,7 +52,7 @@ export class BfdReceiver {
   readonly #log: Log
   readonly #deliver: (to: Owner, received: ReceivedControlPacket) => void
   #directory: DemuxTable<Owner> = buildDemuxTable<Owner>([])
-  /** `device`: the index of the VRF's device when the socket was bound to it. */
+  /** The open sockets. `device` is the index that the VRF's device had when the socket was bound to it. */
   readonly #sockets = new Map<string, { readonly socket: DatagramSocket; readonly device: number | undefined }>()
   readonly #openErrors = new Map<string, string>()
   #shared = false

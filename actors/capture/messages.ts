@@ -4,7 +4,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 export interface CaptureCommand {
   readonly kind: "capture"
   readonly id: string
-  /** IPv4 or IPv6, canonical. */
+  /** The address to capture, in canonical IPv4 or IPv6 form. */
   readonly address: string
   readonly replyTo: ActorRef<Captured>
 }

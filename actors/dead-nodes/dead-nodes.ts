@@ -14,7 +14,6 @@ import {
   formatNodeReason,
 } from "../../decisions/dead-node.ts"
 
-/** Configuration of `deadNodesActor`. */
 export interface DeadNodesConfig {
   readonly api: ClusterApi
   /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */

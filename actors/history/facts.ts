@@ -23,7 +23,7 @@ export interface RecordedFact {
   readonly type: "fact"
   /** `speaker`, `node alpha`, `pool default`, `service default/web`, or `everything`. */
   readonly subject: string
-  /** Absent if the subject was deleted. */
+  /** The recorded state of the subject. Absent if the subject was deleted. */
   readonly value?: unknown
 }
 

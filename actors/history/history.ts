@@ -17,7 +17,7 @@ import { layer2Entry } from "./layer2.ts"
 
 export interface HistoryConfig {
   readonly maxEntries: number
-  /** Absent: the history is kept in memory only. */
+  /** If absent, the history is kept in memory only. */
   readonly files?: HistoryFiles
 }
 
@@ -183,7 +183,7 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   else files.append(written)
   const characters = lengthOf(written)
   if (!isFull) return { ...state, fileCharacters: state.fileCharacters + characters }
-  // The new file has no facts. Without `view` and `pools` the next decision writes all of them again.
+  // The new file has no facts. Clearing `view` and `pools` makes the next decision record all of them again.
   const { view: _, pools: __, ...others } = state
   return { ...others, fileCharacters: characters, rotateAtCharacters: rotationThreshold(state.config, characters) }
 }

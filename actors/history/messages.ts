@@ -42,7 +42,7 @@ export type HistoryCommand =
 /** An allocation decision that changed a Service. */
 export interface AddressesDecided {
   readonly kind: "addresses-decided"
-  /** See the entry `address-assigned`. */
+  /** The field manager that overwrote the status, as in the entry `address-assigned`. */
   readonly overwrittenBy?: string
   readonly atMs: number
   readonly service: ServiceKey
@@ -58,7 +58,7 @@ export interface AllocationInputs {
   readonly service: ServiceFacts
   readonly pools: ReadonlyMap<string, Pool>
   readonly hints: AllocationHints
-  /** In request order. */
+  /** The requests to the pools with their responses, in order. */
   readonly exchanges: readonly PoolExchange[]
 }
 
@@ -118,7 +118,7 @@ export interface History extends Omit<HistoryPage, "lines"> {
   readonly nowMs: number
   /** The host's subnets as CIDRs. Older versions omit them. */
   readonly subnets?: readonly string[]
-  /** Oldest first. */
+  /** The entries, oldest first. */
   readonly entries: readonly HistoryEntry[]
 }
 

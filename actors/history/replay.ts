@@ -43,7 +43,7 @@ export interface ReplayDifference {
   readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
 
-/** This version would make no change. */
+/** The replay result for a decision in which this version would make no change. */
 interface Unchanged {
   readonly type: "unchanged"
   readonly reasons?: string

@@ -7,7 +7,7 @@ import type { SessionReport } from "../session/messages.ts"
 /** A request to run probes for one Service. */
 export interface ProbeCommand {
   readonly kind: "run-probes"
-  /** `namespace/name` */
+  /** The Service, as `namespace/name`. */
   readonly service: string
   readonly probeNames: readonly ProbeName[]
   readonly targets?: ProbeTargets

@@ -17,7 +17,7 @@ export interface ProbeConfig {
   readonly announcer: ActorRef<AnnouncerCommand>
   readonly peers: ActorRef<PeersCommand>
   readonly layer2: ActorRef<Layer2Command>
-  /** Started on demand. */
+  /** The probe thread, which is started on demand. */
   readonly observer: ThreadEntry<ObserverRequest>
 }
 

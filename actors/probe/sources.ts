@@ -30,7 +30,7 @@ export function pickSampleAddress(
   return undefined
 }
 
-/** Removes each prefix that has the same result as its parent. The longest prefix comes first. */
+/** Removes each prefix whose reverse path result equals that of the enclosing prefix. The longest prefix comes first. */
 export function condenseSources(sources: readonly SourceRoute[]): readonly SourceRoute[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)

@@ -22,7 +22,7 @@ export interface ServicesUpdate {
 
 /** The part of a `ServicesUpdate` that belongs to no Service. */
 export interface ServicesHeader {
-  /** Until the layer 2 thread has its table, no ServiceL2Status is changed: the thread may still use an older table. */
+  /** No ServiceL2Status is changed until this is true, because the layer 2 thread may still use an older table. */
   readonly hasLayer2Table: boolean
 }
 

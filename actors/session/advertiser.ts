@@ -22,11 +22,11 @@ interface AdvertiserState {
   readonly error?: string
 }
 
-/** MAX_INITIAL_RTR_ADVERTISEMENTS (RFC 4861 §6.2.4, §10). */
+/** The size of the initial burst: MAX_INITIAL_RTR_ADVERTISEMENTS (RFC 4861 §6.2.4, §10). */
 const initialAdvertisements = 3
-/** MIN_DELAY_BETWEEN_RAS (RFC 4861 §10). */
+/** The interval within the initial burst: MIN_DELAY_BETWEEN_RAS (RFC 4861 §10). */
 const initialIntervalMs = 3_000
-/** MinRtrAdvInterval, at most 0.75 times MaxRtrAdvInterval (RFC 4861 §6.2.1). */
+/** The minimum interval between periodic advertisements (MinRtrAdvInterval, RFC 4861 §6.2.1). */
 const minIntervalMs = 7_500
 const maxIntervalMs = 10_000
 /** Retry delay while the link is down or its address is tentative. */

@@ -22,7 +22,7 @@ export interface ImportState {
   readonly settings: PeerImport
   readonly policy: ImportPolicy
   readonly context: ImportContext
-  /** Changed in place. */
+  /** The imported routes. Mutated in place. */
   readonly rib: RibIn
   readonly publication: { due: boolean }
 }

@@ -34,7 +34,7 @@ export type KernelRoutesMessage =
   | { readonly kind: "more" }
   | { readonly kind: "verify" }
 
-/** Changed in place. */
+/** The state of the kernel routes actor. It is mutated in place. */
 interface KernelRoutesState {
   readonly config: KernelRoutesConfig
   /** Troupe's routes and rules as last known in the kernel. Undefined if they could not be read. */

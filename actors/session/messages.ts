@@ -219,7 +219,7 @@ export interface SentGroup extends Omit<RouteGroup, "prefixes"> {
 /** The parameters negotiated in the OPEN messages. */
 export interface NegotiatedReport {
   readonly peerASN: number
-  /** Dotted quad. */
+  /** The peer's BGP Identifier, as a dotted quad. */
   readonly peerRouterId: string
   /** Negotiated hold time. 0 disables the hold timer and KEEPALIVEs. */
   readonly holdSeconds: number

@@ -161,7 +161,7 @@ export function recheckNextHops(state: PeerState, context: PeerContext): PeerSta
   return advertiseRoutes({ ...state, ribOut: anew }, context)
 }
 
-/** Minimum interval between route refreshes. A 23-octet request triggers all routes of a family. */
+/** Minimum interval between route refreshes. It limits the load, because each small request resends all routes of a family. */
 const minRefreshIntervalMs = 1_000
 
 export function handleRouteRefresh(state: PeerState, family: Family, context: PeerContext): PeerState {

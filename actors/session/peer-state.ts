@@ -110,7 +110,7 @@ export interface PeerState {
    */
   readonly cause?: string
   readonly updatesSent: number
-  /** Changed in place. */
+  /** The numbers of sent and received messages. Mutated in place. */
   readonly counters: MessageCounters
   readonly ups: number
   readonly downs: number

@@ -6,7 +6,7 @@ import type { SessionSettings } from "./messages.ts"
 
 /** Timeout of one connection attempt, as in MetalLB. */
 const connectTimeoutMs = 10_000
-/** TCP_MD5SIG_MAXKEYLEN. */
+/** Linux's limit for a TCP MD5 key (TCP_MD5SIG_MAXKEYLEN). */
 const maxPasswordOctets = 80
 const maxTtl = 255
 
@@ -86,5 +86,5 @@ function familyIn(text: string): "ipv4" | "ipv6" | undefined {
   return ip === text ? familyOf(ip) : undefined
 }
 
-/** fe80::/10, RFC 4291 §2.5.6. */
+/** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6). */
 const isLinkLocal = (address: string): boolean => /^fe[89ab][0-9a-f]:/.test(address)

@@ -23,7 +23,7 @@ export interface FieldWrite {
   readonly manager: string
   readonly apiVersion: string
   readonly subresource: string
-  /** RFC 3339, whole seconds. */
+  /** The time of the write in RFC 3339 format, in whole seconds. */
   readonly time: string
   readonly schema: Schema | undefined
   /** Top-level fields this endpoint does not write, e.g. `status` on the main resource. */

@@ -1,6 +1,6 @@
 /**
  * The state of dead node detection. Each speaker probes the three nodes that follow its own by name. If one does not
- * answer, it probes up to 32, to tell a dead node from a network partition. `actors/node-watch/` sends the probes.
+ * answer, it probes up to 32, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
  */
 export interface NodeWatch {
   /** The other nodes in name order, starting after this node. */

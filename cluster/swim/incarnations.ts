@@ -27,8 +27,8 @@ export function spendIncarnationBudget(known: Node | undefined, incarnation: num
 }
 
 /**
- * Returns the highest acceptable incarnation of a node. `isVerified`: the message came over a stream that we opened, from
- * that node itself or, for our own incarnation, from a configured peer.
+ * Returns the highest acceptable incarnation of a node. `isVerified` is true for a message on a stream that this node opened, either
+ * to the node in question or, for this node's own incarnation, to a configured peer.
  */
 export function maxAcceptedIncarnation(
   { name: self }: Pick<State, "name">,

@@ -18,7 +18,7 @@ import { endLeave, ownAddress, rejectMessage, setTimer, type StepContext, wireSt
  * dead overrides suspect, and suspect overrides alive.
  */
 
-/** Applies an alive message. `bootstrap`: this node generated it. For `isVerified`, see `incarnations.ts`. */
+/** Applies an alive message. `bootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
 export function onAlive(context: StepContext, message: Alive, { bootstrap = false, isVerified = false } = {}): void {
   const { draft } = context
   const port = message.port === 0 ? draft.advertise.port : message.port
@@ -125,7 +125,7 @@ export function mergeRemoteState(context: StepContext, nodes: readonly PushPullN
         onSuspect(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
         break
       case undefined:
-        rejectMessage(context, "unexpected-message", `state ${state} of ${name}`)
+        rejectMessage(context, "unexpected-message", `unknown state ${state} for node ${name}`)
     }
   }
 }

@@ -117,7 +117,7 @@ export function probeDeadline(context: StepContext): void {
   // The timer fired late, so this process was paused. Do not suspect the target.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
   onSuspect(context, { kind: "suspect", node: target, incarnation, from: draft.name })
-  // Nacks show that this node's own network works.
+  // Missing nacks raise the health score, because they suggest a problem with this node's own network.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
@@ -155,7 +155,8 @@ export function onTcpPingResult(context: StepContext, seqNo: number, worked: boo
 }
 
 export function onPing(context: StepContext, ping: Ping, from: Endpoint): void {
-  if (!isForUs(context, ping)) return rejectMessage(context, "not-for-me", `ping for ${ping.node} from ${from.address}`)
+  if (!isForUs(context, ping))
+    return rejectMessage(context, "not-for-me", `received a ping for another node (${ping.node}) from ${from.address}`)
   sendWithGossip(context, replyTo(ping, from), { kind: "ack", seqNo: ping.seqNo, payload: undefined })
 }
 
@@ -166,7 +167,8 @@ export const isForUs = (context: StepContext, ping: Ping): boolean =>
 export function onIndirectPing(context: StepContext, request: IndirectPing, from: Endpoint): void {
   const { draft, nowMs } = context
   const address = addressText(request.target ?? new Uint8Array())
-  if (address === "") return rejectMessage(context, "bad-address", `indirect ping from ${from.address}`)
+  if (address === "")
+    return rejectMessage(context, "bad-address", `invalid target address in an indirect ping from ${from.address}`)
   if (draft.relays.size >= machineLimits.relays) return rejectMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
   const seqNo = nextSeqNo(context)

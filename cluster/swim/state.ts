@@ -18,7 +18,7 @@ export interface IpEndpoint extends Endpoint {
 
 /** The state machine's source of random numbers. */
 export interface Random {
-  /** Uniform in 0 … 2³²−1. */
+  /** Returns a uniformly distributed integer from 0 to 2³²−1. */
   u32(): number
 }
 
@@ -99,7 +99,7 @@ export interface State extends MachineConfig {
   readonly seqNo: number
   /** The local health score (Lifeguard). 0 is healthy. */
   readonly score: number
-  /** `away`: the node has left temporarily to reset its incarnation. */
+  /** The progress of a leave. It is `away` while the node has left temporarily to reset its incarnation. */
   readonly leaving: "no" | "under way" | "done" | "away"
   readonly suspicions: ReadonlyMap<string, Suspicion>
   /** When the last message was received. */

@@ -190,5 +190,5 @@ function leave(context: StepContext): void {
 }
 
 function unreachable(value: never): never {
-  throw new Error(`no such case: ${JSON.stringify(value)}`)
+  throw new Error(`unhandled case: ${JSON.stringify(value)}`)
 }

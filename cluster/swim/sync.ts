@@ -67,7 +67,8 @@ export function onStreamRequest(context: StepContext, exchange: string, message:
     })
   } else {
     context.effects.push({ kind: "close", exchange })
-    if (message.kind === "ping") rejectMessage(context, "not-for-me", `stream ping for ${message.node}`)
+    if (message.kind === "ping")
+      rejectMessage(context, "not-for-me", `received a stream ping for another node (${message.node})`)
   }
 }
 

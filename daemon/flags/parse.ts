@@ -21,7 +21,7 @@ export interface FlagValues {
 
 /**
  * Parses Go's flag syntax: `-x` equals `--x`, and a value follows `=` or is the next argument. A boolean takes a value only after
- * `=`. The error names the flag. @@throws {Error} from a getter of the result, if it is called with an undefined flag name.
+ * `=`. The error names the flag.
  */
 export function parseFlags(
   flags: readonly Flag[],

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http"
 
 interface PendingBody {
   bytes: number
-  /** Undefined once the body is complete. */
+  /** Aborts the read. Undefined once the body is complete. */
   drop: (() => void) | undefined
 }
 
@@ -12,7 +12,7 @@ export interface Body {
   readonly release: () => void
 }
 
-/** A slower body is dropped. The API server sends its bodies at once. */
+/** The time limit for receiving a request body. The API server sends its bodies at once. */
 const timeoutMs = 10_000
 
 /**

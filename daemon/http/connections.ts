@@ -21,7 +21,7 @@ interface Connection {
 export class ConnectionLimiter {
   readonly #limits: ConnectionLimits
   readonly #refused: (reason: "connections" | "connections-of-source") => void
-  /** Keyed by endpoints, oldest first. */
+  /** The open connections by their endpoints, oldest first. */
   readonly #open = new Map<unknown, Connection>()
 
   constructor(limits: ConnectionLimits, refused: (reason: "connections" | "connections-of-source") => void) {

@@ -7,7 +7,7 @@ import type { HttpServer } from "./serve.ts"
 const retryMs = 10_000
 
 export interface HttpPort {
-  /** Undefined while it is not open. */
+  /** Returns the server, or undefined while the port is not open. */
   readonly server: () => HttpServer | undefined
 }
 

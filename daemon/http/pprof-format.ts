@@ -11,7 +11,7 @@ export interface StackSample {
 export interface Frame {
   readonly function: string
   readonly file: string
-  /** 1-based, or 0 if unknown. */
+  /** The line number, starting at 1. It is 0 if unknown. */
   readonly line: number
 }
 

@@ -17,7 +17,7 @@ interface OpenRequest {
 /** Limits the memory and the CPU time that the open requests of one port take. */
 export class RequestQueue {
   readonly #onRefused: (reason: RequestRefusal) => void
-  /** Oldest first. */
+  /** The open requests, oldest first. */
   readonly #open = new Map<ServerResponse, OpenRequest>()
   readonly #waiting = new Set<OpenRequest>()
   readonly #byConnection = new WeakMap<Socket, Set<ServerResponse>>()

@@ -15,7 +15,7 @@ export interface HandlerResponse {
   readonly type?: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body: string
-  /** Sent in place of `body`. */
+  /** Binary content, which is sent in place of `body`. */
   readonly bytes?: Uint8Array
 }
 /** A request without its body. */
@@ -75,7 +75,7 @@ export type ListenAt =
       readonly host: string
       readonly port: number
       readonly tls?: ServerTls
-      /** Absent: requests with a body are refused. */
+      /** If absent, requests with a body are refused. */
       readonly bodies?: BodyRules
     }
   | { readonly socket: string }

@@ -1,7 +1,7 @@
 import { controllerFlags } from "../flags/daemon.ts"
 import { startDaemon } from "../start.ts"
 
-/** `troupe controller`, and `/controller` of the image. */
+/** The entry point of `troupe controller`, which is `/controller` in the image. */
 export const start = (args: readonly string[]): Promise<never> =>
   startDaemon(
     {

@@ -1,7 +1,7 @@
 import { speakerFlags } from "../flags/daemon.ts"
 import { startDaemon } from "../start.ts"
 
-/** `troupe speaker`, and `/speaker` of the image. */
+/** The entry point of `troupe speaker`, which is `/speaker` in the image. */
 export const start = (args: readonly string[]): Promise<never> =>
   startDaemon(
     {

@@ -19,7 +19,7 @@ export const platforms: readonly Platform[] = [
 export interface BuiltImage {
   /** The archive: an OCI image layout as tar, as `ctr images import` and `skopeo` read it. */
   readonly file: string
-  /** `<repository>:<version>` */
+  /** The image reference, as `<repository>:<version>`. */
   readonly name: string
   readonly digest: string
 }

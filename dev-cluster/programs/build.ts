@@ -33,7 +33,7 @@ export const kubernetesPrograms = goPrograms({
   name: `kubernetes-${kubernetesVersion}`,
   sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
   flags: cheapFlags(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
-  // `cluster`, `pause` and `helm`.
+  // These packages build the binaries `cluster`, `pause` and `helm`.
   packages: [".", "./pause", "helm.sh/helm/v3/cmd/helm"],
   finish(directory) {
     for (const name of kubernetes) symlinkSync("cluster", path.join(directory, name))

@@ -70,7 +70,7 @@ export async function issueSelfSigned(nowMs: number): Promise<KeyPair> {
 }
 
 const common = (nowMs: number) => ({
-  // RFC 5280 §4.1.2.2: positive, and not more than 20 octets.
+  // A serial number must be positive and have at most 20 octets (RFC 5280 §4.1.2.2).
   serialNumber: `0${randomBytes(16).toString("hex").slice(1)}`,
   notBefore: new Date(nowMs - backdateMs),
   notAfter: new Date(nowMs + validMs),

@@ -11,7 +11,7 @@ import { certificateReasonText, certificateVerdict, type Pems } from "./verdict.
 export interface CertificateSecret {
   readonly cluster: Cluster
   readonly namespace: string
-  /** Created when it is missing. */
+  /** The name of the Secret, which is created if it is missing. */
   readonly name: string
   /** The DNS name of the server certificate. */
   readonly dnsName: string

@@ -21,7 +21,7 @@ export type CertificateReason =
     }
   /** The private key is that of another certificate. */
   | { readonly kind: "wrong-key"; readonly file: CertificateFile }
-  /** `unusable-ca-key`: the CA key is not RSA, so it cannot sign a new server certificate. */
+  /** `unusable-ca-key` means that the CA key is not RSA, so it cannot sign a new server certificate. */
   | { readonly kind: "no-ca" | "not-signed-by-ca" | "not-for-servers" | "unusable-ca-key" }
   | { readonly kind: "wrong-name"; readonly dnsName: string }
 
@@ -33,7 +33,7 @@ const serverUse = "1.3.6.1.5.5.7.3.1"
 export function certificateVerdict(pems: Pems, dnsName: string, nowMs: number): CertificateVerdict {
   const ca = read(pems, "ca.crt", "ca.key", nowMs)
   const aboutCa = [...ca.reasons]
-  // RFC 5280 §4.2.1.9: an issuer must have the CA flag.
+  // An issuer must have the CA flag (RFC 5280 §4.2.1.9).
   if (ca.certificate?.ca === false) aboutCa.push({ kind: "no-ca" })
   if (aboutCa.length > 0) return { decision: "renew-all", reasons: aboutCa }
 

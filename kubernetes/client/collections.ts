@@ -3,7 +3,7 @@ import { apiGroup } from "../../common/api-group.ts"
 /** An API collection that can be listed and watched, with optional selectors. */
 export interface Collection<Kind extends string = string> {
   readonly path: string
-  /** Plural name. */
+  /** The plural resource name, such as `services`. */
   readonly resource: string
   readonly kind: Kind
   readonly apiVersion: string

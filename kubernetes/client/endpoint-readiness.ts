@@ -44,7 +44,7 @@ export async function setEndpointReadiness(
   for (let i = 0; i < patches.length; i += maxParallelWrites) {
     const responses = await Promise.all(patches.slice(i, i + maxParallelWrites).map((patch) => cluster.request(patch)))
     const error = responses.find((response) => !response.ok)?.error
-    // 422: a `test` operation failed, because the endpoints were reordered.
+    // Status 422 means that a `test` operation failed, because the endpoints were reordered.
     if (error) return error.kind === "refused" && error.status === 422 ? { kind: "conflict" } : toReconcileResult(error)
   }
   return { kind: "done", hasWritten: patches.length > 0 }

@@ -65,7 +65,7 @@ export function createConnectionPool(time: Time): ConnectionPool {
 interface Transport {
   readonly tls: ClientTls
   readonly agent: http.Agent
-  /** Absent without TLS: API servers speak HTTP/2 only with it. */
+  /** The HTTP/2 connection. Absent without TLS, because API servers support HTTP/2 only over TLS. */
   readonly shared?: SharedConnection
 }
 

@@ -26,12 +26,12 @@ export interface LeaseClaim {
   readonly identity: string
   readonly durationMs: number
   readonly wallMs: number
-  /** Unchanged by a renewal. */
+  /** The leadership term. A renewal does not change it. */
   readonly term: number
   readonly acquireTime: unknown
 }
 
-/** Builds the spec of a held Lease. The duration is rounded up to whole seconds, which is the safe direction. */
+/** Builds the spec of a held Lease. The duration is rounded up to whole seconds, so that other candidates never take over early. */
 export const claimedSpec = ({ identity, durationMs, wallMs, term, acquireTime }: LeaseClaim): JsonObject => ({
   holderIdentity: identity,
   leaseDurationSeconds: Math.ceil(durationMs / 1000),

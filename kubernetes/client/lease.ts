@@ -97,7 +97,10 @@ class Election {
     this.#finished = this.#run()
   }
 
-  /** Checks the clock, so it is also false in a process that has just resumed from a long pause. Call it before each write. */
+  /**
+   * Returns true while this candidate leads. It checks the clock, so it is false right after a long pause. Call it before each
+   * write.
+   */
   leading(): boolean {
     return this.#isLeader && this.#time.monotonicMs() < this.#deadlineMs
   }

@@ -48,7 +48,7 @@ async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promi
   const usual = findDefaultConfig(root)
   if (usual === "pod") {
     const from = "the Pod's service account"
-    if (context !== undefined) return err(`${from} has no context "${context}"; contexts are those of a kubeconfig`)
+    if (context !== undefined) return err(`${from} has no context "${context}"; only a kubeconfig has contexts`)
     return ok({ login: serviceAccountLogin(process.env, root), from })
   }
   if (usual !== undefined) return byKubeconfig(usual, context)

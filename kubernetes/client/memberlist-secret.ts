@@ -28,7 +28,7 @@ export async function ensureMemberlistSecret(
 ): Promise<Result<"present" | "created", string>> {
   const { path, resource } = secrets(namespace)
 
-  // Uses a list, which is the verb that a role restricted to this Secret grants.
+  // Read the Secret with a list request, because that is the verb that a role restricted to this Secret grants.
   const query = { fieldSelector: `metadata.name=${name}` }
   const listed = await requestWithRetries({ verb: "list", path, resource, query })
   if (!listed.ok) return failure("read", listed.error)

@@ -12,7 +12,7 @@ import type { Time } from "./time.ts"
 /** Reconciles individual conditions of Services. Skips a Service that is not cached or has another UID. */
 export function createServiceConditionWriter(writer: StatusWriter, log: Log, time: Time) {
   const reconciler = startReconciler({ description: "conditions of Services", workers: 1, reconcile, log, time })
-  /** By the type of the condition. */
+  /** The desired conditions, by condition type. */
   const desired = new Map<string, DesiredServiceConditions["services"]>()
 
   async function reconcile(key: string): Promise<ReconcileResult> {

@@ -18,7 +18,7 @@ export interface StatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
-  /** From the labels, as is `service`. */
+  /** The node from the object's labels. `service` comes from the labels too. */
   readonly node: string
   readonly service: ServiceKey
   readonly ownerReferences: readonly unknown[]

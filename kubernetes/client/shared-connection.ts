@@ -142,7 +142,7 @@ export class SharedConnection {
 class Session {
   readonly http: ClientHttp2Session
   readonly socket: TLSSocket
-  /** Measured by the last health check. */
+  /** The round-trip time that the last health check measured. */
   roundTripMs = 0
   readonly #time: Time
   readonly #requests = new Set<ClientHttp2Stream>()

@@ -5,7 +5,7 @@ export interface Time {
   /** Milliseconds on a monotonic clock. */
   monotonicMs(): number
   after(delayMs: number, run: () => void): () => void
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed number in [0, 1). */
   random(): number
 }
 

@@ -13,7 +13,7 @@ export interface Topic {
   listeners: Set<TopicListener>
 }
 
-/** One call of one handler. */
+/** A function that delivers one change to a subscriber's handlers. */
 export type Notification = (on: ClusterHandlers) => void
 
 export interface TopicListener {

@@ -1,7 +1,7 @@
 import { choice, integer, list, object, text } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
-/** `metav1.Condition`. */
+/** The schema of a `metav1.Condition`. */
 const condition = object(
   "The condition of one reconciler.",
   {

@@ -9,7 +9,10 @@ import type { Host } from "../layout.ts"
 
 const retransmitMs = 25
 
-/** Returns the only interface of a simulated host. @@throws {Error} if it has none. */
+/**
+ * Returns the only interface of a simulated host.
+ * @throws {Error} if it has none.
+ */
 export function interfaceOf({ packets }: Environment): NetworkInterface {
   const interfaces = packets.interfaces()
   if (!interfaces.ok || interfaces.value[0] === undefined) throw new Error("a simulated host has no interface")
@@ -62,7 +65,7 @@ export function simulatedClient(environment: Environment, host: Host, macs: Read
       return { ok: true, text: `${name} reply from ${macs.get(owner) ?? owner}`, ms }
     },
     learnedMac: async (ip) => neighbors.get(ip),
-    // Each request resolves the address anew.
+    // There is no cache, so each request resolves the address again.
     forgetMac: async () => undefined,
   }
 }

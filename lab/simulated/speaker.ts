@@ -18,8 +18,8 @@ import type { RunningProgram } from "../processes.ts"
 import type { SimulatedNetwork } from "./network.ts"
 
 /**
- * Runs `troupe speaker` with these flags inside this process, on a host of the simulated network. @@throws {Error} if a flag is
- * invalid.
+ * Runs `troupe speaker` with these flags inside this process, on a host of the simulated network.
+ * @throws {Error} if a flag is invalid.
  */
 export function startSimulatedSpeaker(
   network: SimulatedNetwork,

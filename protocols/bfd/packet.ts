@@ -23,16 +23,16 @@ export type State = (typeof states)[number]
 
 /** A BFD Control packet (RFC 5880 §4.1). Intervals are in microseconds. */
 export interface Packet {
-  /** 0 … 31; see `describeDiagnostic`. */
+  /** The diagnostic code, from 0 to 31. See `describeDiagnostic`. */
   readonly diagnostic: number
   readonly state: State
   readonly poll: boolean
   readonly final: boolean
   readonly controlPlaneIndependent: boolean
   readonly demand: boolean
-  /** 1 … 255. */
+  /** Detect Mult, from 1 to 255. */
   readonly detectMultiplier: number
-  /** Never 0. */
+  /** The sender's discriminator, which is never 0. */
   readonly myDiscriminator: number
   /** 0 if the sender does not know the receiver's discriminator yet. */
   readonly yourDiscriminator: number

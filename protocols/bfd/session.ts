@@ -102,7 +102,7 @@ function onTimer(session: Session, timer: Timer, random: number): Step {
     case "transmit":
       return transmit({ ...session, pacedUs: 0 }, random)
     case "detect": {
-      // RFC 5880 §6.8.1: the remote discriminator is cleared after a Detection Time, in any state.
+      // The remote discriminator is cleared after a Detection Time, in any state (RFC 5880 §6.8.1).
       const withoutRemote = forgetRemote(session)
       if (session.state === "down" || session.state === "admin-down") return pace(withoutRemote, random)
       return changeState(withoutRemote, "down", diagnostic.detectionTimeExpired, random)

@@ -7,7 +7,7 @@ export interface Settings {
   readonly detectMultiplier: number
   /** Sends nothing until a packet is received from the peer (RFC 5880 §6.1). */
   readonly passive: boolean
-  /** Required Min Echo RX Interval (RFC 5880 §4.1). Absent or 0: the peer must not send Echo packets. */
+  /** Required Min Echo RX Interval (RFC 5880 §4.1). If it is absent or 0, the peer must not send Echo packets. */
   readonly requiredMinEchoRxUs?: number
   /** Desired interval between our own Echo packets. Absent: none are sent. */
   readonly echoIntervalUs?: number
@@ -28,7 +28,7 @@ export interface Session {
   /** The intervals that the timers use. They lag behind during a Poll Sequence. */
   readonly transmitUs: number
   readonly receiveUs: number
-  /** `repeat`: the intervals changed during a Poll Sequence, so another must follow. */
+  /** The state of the Poll Sequence. It is `repeat` if the intervals changed during one, so that another must follow. */
   readonly poll: "none" | "sent" | "repeat"
   /** The interval that the running transmit timer was set for; 0 when none runs. */
   readonly pacedUs: number

@@ -58,7 +58,7 @@ export const EXTENDED_LENGTH = 0x10
 export interface AttributeCodec<T> {
   readonly code: number
   readonly flags: number
-  /** `reset`: the NLRI cannot be located, so the session is reset (RFC 7606 §7.11). */
+  /** How a malformed value is handled. `reset` ends the session, because the NLRI cannot be located (RFC 7606 §7.11). */
   readonly malformed: "withdraw" | "discard" | "reset"
   /** Returns false for a value to treat as an unknown attribute. Absent: all values are supported. */
   readonly isSupported?: (bytes: Uint8Array) => boolean

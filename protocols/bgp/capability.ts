@@ -77,7 +77,7 @@ function restartBytes({ restarting, notifications, seconds, families }: Graceful
 /** Decodes the value of a capability. Returns an error message if its length is invalid. */
 export function decodeCapability(code: number, value: Uint8Array): Capability | string {
   const view = viewOf(value)
-  const wrong = `capability ${code} of ${value.length} octets`
+  const wrong = `capability ${code} has the invalid length ${value.length}`
   switch (code) {
     case capabilityCode.multiprotocol:
       return value.length === 4 ? { kind: "multiprotocol", afi: view.getUint16(0), safi: view.getUint8(3) } : wrong

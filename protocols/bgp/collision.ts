@@ -1,7 +1,7 @@
 import { ipToNumber } from "../ip.ts"
 import type { Session, State } from "./session.ts"
 
-/** Which of two connections to a peer to keep. `both`: it cannot be decided yet. */
+/** Which of two connections to a peer to keep. It is `both` while that cannot be decided. */
 export type Collision = "both" | "first" | "second"
 
 const unconnected: ReadonlySet<State> = new Set(["idle", "active"])
@@ -9,7 +9,7 @@ const unconnected: ReadonlySet<State> = new Set(["idle", "active"])
 /**
  * Resolves a collision with a `second` connection that the peer opened (RFC 4271 §6.8). An established session wins.
  * Otherwise, once both OPENs are accepted, the connection opened by the higher BGP identifier wins, or on a tie by the
- * higher AS number (RFC 6286 §2.3). `firstByPeer`: the peer also opened the first one, and has thus abandoned it.
+ * higher AS number (RFC 6286 §2.3). `firstByPeer` is true if the peer also opened the first connection, and has thus abandoned it.
  */
 export function resolveCollision(first: Session, second: Session, firstByPeer: boolean): Collision {
   if (first.state === "established") return "first"

@@ -6,9 +6,9 @@ export type LargeCommunity = readonly [globalAdministrator: number, data1: numbe
 
 /** The communities of a route, by attribute. Each list is sorted and has no duplicates. */
 export interface Communities {
-  /** RFC 1997. */
+  /** Standard communities (RFC 1997). */
   readonly communities?: readonly number[]
-  /** RFC 4360: eight octets each, in hexadecimal. */
+  /** Extended communities (RFC 4360), each as eight octets in hexadecimal. */
   readonly extendedCommunities?: readonly string[]
   readonly largeCommunities?: readonly LargeCommunity[]
 }

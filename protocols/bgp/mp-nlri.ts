@@ -54,7 +54,7 @@ export function decodeMpReach(bytes: Uint8Array): Result<MpReach, string> {
   const start = 4 + hopLength + 1
   if (start > bytes.length) return err(`next hop of ${hopLength} octets runs past the end`)
   const hops = hopsFrom(bytes.subarray(4, 4 + hopLength), family)
-  if (hops === undefined) return err(`next hop of ${hopLength} octets for ${family}`)
+  if (hops === undefined) return err(`invalid next hop length ${hopLength} for ${family}`)
   const nlri = decodeNlri(bytes.subarray(start), family)
   return nlri.ok ? ok({ family, ...hops, nlri: nlri.value }) : err(nlri.error.reasons)
 }

@@ -119,7 +119,7 @@ export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
 }
 
 const badLength = (length: number): ProtocolError =>
-  protocolError(errorCode.header, headerSubcode.badLength, `OPEN of ${length} octets`, u16(length))
+  protocolError(errorCode.header, headerSubcode.badLength, `OPEN has the invalid length ${length}`, u16(length))
 
 /** Decodes optional parameters in the standard (RFC 4271 §4.2) or extended format (RFC 9072). */
 function decodeParameters(body: Uint8Array): Result<readonly Capability[], ProtocolError> {
@@ -150,7 +150,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
   return ok(capabilities)
 }
 
-/** RFC 4271 §6.2: a parameter that is recognized but malformed gets subcode 0. */
+/** Builds the error for a recognized but malformed parameter, which has subcode 0 (RFC 4271 §6.2). */
 const malformed = (reason: string): { ok: false; error: ProtocolError } => err(protocolError(errorCode.open, 0, reason))
 
 function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | undefined {

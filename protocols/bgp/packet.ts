@@ -96,7 +96,14 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
     case messageType.routeRefresh:
       // An invalid length has its own error code, and the NOTIFICATION includes the message (RFC 7313 §5).
       if (body.length !== 4)
-        return err(protocolError(errorCode.routeRefresh, 1, `ROUTE-REFRESH of ${bytes.length} octets`, bytes.slice()))
+        return err(
+          protocolError(
+            errorCode.routeRefresh,
+            1,
+            `ROUTE-REFRESH has the invalid length ${bytes.length}`,
+            bytes.slice(),
+          ),
+        )
       return ok({ kind: "route-refresh", afi: viewOf(body).getUint16(0), subtype: body[2] ?? 0, safi: body[3] ?? 0 })
     default:
       return err(
@@ -122,4 +129,4 @@ export function checkHeader(bytes: Uint8Array): Result<number, ProtocolError> {
 }
 
 const badLength = (length: number): { ok: false; error: ProtocolError } =>
-  err(protocolError(errorCode.header, headerSubcode.badLength, `message length ${length}`, u16(length)))
+  err(protocolError(errorCode.header, headerSubcode.badLength, `invalid message length ${length}`, u16(length)))

@@ -32,7 +32,7 @@ export interface RouteContext extends AttributeContext {
   readonly limit: number
 }
 
-/** The next hop for one family, or the reason why there is none. `unwanted`: the routes are omitted without a warning. */
+/** The next hop for one family, or the reason why there is none. With `unwanted`, the routes are omitted without a warning. */
 export type NextHop =
   | ({ readonly kind: "reachable" } & MpNextHop)
   | { readonly kind: "unreachable"; readonly reasons: string }

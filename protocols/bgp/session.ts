@@ -176,7 +176,7 @@ const connected = {
     ),
   "tcp-closed": (session, { error }, random) =>
     closeAndRetry(session, "idle", omitUndefined({ kind: "connection-lost", error }), random),
-  // RFC 4271 §6: a NOTIFICATION is never answered.
+  // A NOTIFICATION is never answered (RFC 4271 §6).
   notification: (session, event, random) =>
     closeAndRetry(session, "idle", { kind: "notification-received", notification: event.notification }, random),
   "protocol-error": (session, { error }, random) =>
@@ -231,7 +231,7 @@ const table: Table = {
     "hold-timer": onOpenTimeout("peer accepted the connection but sent no OPEN"),
     "keepalive-timer": ignore,
     "stable-timer": ignore,
-    // RFC 4271 §8.2.2, event 18: back to Active, unlike in the later states.
+    // OpenSent returns to Active, unlike the later states (RFC 4271 §8.2.2, event 18).
     "tcp-closed": (session, { error }, random) =>
       closeAndRetry(session, "active", omitUndefined({ kind: "connection-lost", error }), random),
     open: (session, { open }, random) => {

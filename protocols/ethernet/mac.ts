@@ -1,4 +1,4 @@
-/** ff:ff:ff:ff:ff:ff. */
+/** The broadcast address ff:ff:ff:ff:ff:ff. */
 export const broadcastMac: Uint8Array = new Uint8Array(6).fill(0xff)
 
 const hex = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"))

@@ -48,7 +48,7 @@ export interface Neighbour {
 export interface NeighbourRoutes {
   /** 0 selects FRR's default. */
   readonly localPref: number
-  /** `65000:1`, and large ones as `65000:1:2`. */
+  /** Standard communities such as `65000:1`, and large ones such as `65000:1:2`. */
   readonly communities: readonly string[]
   /** MULTI_EXIT_DISC. If absent, FRR's default applies. */
   readonly med?: number

@@ -33,7 +33,7 @@ interface NeighbourSpec {
   readonly port: number
   readonly password?: string
   readonly passwordSecret?: { readonly name: string; readonly namespace?: string }
-  /** Go duration text. */
+  /** A Go duration, such as `1m30s`. */
   readonly holdTime?: string
   readonly keepaliveTime?: string
   readonly connectTime?: string

@@ -23,7 +23,7 @@ const maxBodyBytes = 1280 - maxTags * tagBytes
 const noCause = 255
 const scratch = Buffer.alloc(headerLength + maxBodyBytes + maxTags * tagBytes)
 
-/** `foreign`: another protocol uses the experimental EtherType. */
+/** Why a frame is not a valid heartbeat. `foreign` means that another protocol uses the experimental EtherType. */
 export type HeartbeatError = "foreign" | "malformed" | "unauthenticated"
 
 /** Key objects, because `createHmac` is several times slower with raw bytes. */

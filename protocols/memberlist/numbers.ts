@@ -50,7 +50,7 @@ export const maxRingSize = 8192
 
 /** The size limits of one stream. */
 export interface StreamLimits {
-  /** Applies both before and after decompression. */
+  /** The size limit, which applies both before and after decompression. */
   readonly bytes: number
   /** Maximum number of entries in a push/pull. */
   readonly nodes: number

@@ -14,11 +14,10 @@ import {
 } from "./wrapping.ts"
 
 /**
- * A datagram, from the message outward:
+ * The layers of a datagram, from the inside out: message or compound, compression (if it saves space), checksum, encryption and
+ * label.
  *
- *     message or compound → compressed, if that is shorter → checksum → encrypted → label
- *
- * An encrypted packet begins with its encryption version: whether to decrypt is a matter of configuration.
+ * An encrypted packet starts with its encryption version, so only the configuration shows whether to decrypt it.
  */
 export interface PacketWrapping {
   readonly label: Uint8Array

@@ -167,7 +167,7 @@ export class StreamDecoder {
     if (keys.length > 0 && !acceptPlain) return err({ kind: "not-encrypted" })
     const message = this.#inflate(body)
     if (message.ok || message.error.kind !== "truncated") return message
-    // A `need` within a push/pull counts from the message's first byte.
+    // The decoder counts `need` from the start of the message, so add the length of the label header.
     this.#need = header.value + message.error.need
     return undefined
   }

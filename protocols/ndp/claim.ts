@@ -11,7 +11,7 @@ export type NdpClaimError =
   | SolicitationError
   | Truncated
   | { readonly kind: "ether-type"; readonly actual: number }
-  /** RFC 4861 §7.1.2: a multicast advertisement must not have the Solicited flag. */
+  /** A multicast advertisement must not have the Solicited flag (RFC 4861 §7.1.2). */
   | { readonly kind: "solicited-multicast" }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The file format of Wireshark and tcpdump (draft-ietf-opsawg-pcapng), as far as a capture of Ethernet frames needs it. A file is
- * a section header, then interfaces and packets in any order: so it can be written while frames arrive.
+ * The block types of pcapng (draft-ietf-opsawg-pcapng) that a capture of Ethernet frames needs. A file has a section header,
+ * followed by interfaces and packets in any order, so it can be written while frames arrive.
  */
 const block = { section: 0x0a0d0d0a, interface: 1, packet: 6 } as const
 const option = { end: 0, name: 2 } as const

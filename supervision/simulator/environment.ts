@@ -57,7 +57,7 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
     while (!(await condition())) {
       if (await schedule.step(endMs)) continue
       if (await condition()) return
-      throw new Error(`seed ${seed}: not within ${withinMs} ms of virtual time: ${condition.toString()}`)
+      throw new Error(`seed ${seed}: condition not met within ${withinMs} ms of virtual time: ${condition.toString()}`)
     }
   }
 

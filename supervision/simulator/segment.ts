@@ -8,7 +8,7 @@ export interface SimulatedInterface {
   /** The name of the interface's broadcast domain. */
   readonly segment: string
   readonly addresses: readonly string[]
-  /** For a VLAN: an earlier interface of the host, whose MAC it shares. */
+  /** The parent of a VLAN, whose MAC it shares. It must be listed earlier among the host's interfaces. */
   readonly parent?: string
 }
 

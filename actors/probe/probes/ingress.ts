@@ -65,8 +65,9 @@ async function probeThrough(
 }
 
 /**
- * Probes the ports, and repeats that after a gratuitous ARP for the source address if one is silent. The probed node may be
- * unable to resolve this one: its ARP request can have the Service address as sender, which is dropped if it is local here too.
+ * Probes the ports. If one is silent, sends a gratuitous ARP for the source address and probes again. The probed node may be
+ * unable to resolve this node, because its ARP request can have the Service address as sender. The kernel drops such a request if
+ * that address is local here too.
  */
 export const probePortsWithRetry: typeof probePorts = async (link, target, context) => {
   const { source } = target
