@@ -1,71 +1,78 @@
-// Measures the memory and idle CPU time of controller and speakers, installed by the chart on a real three-node cluster: `node
-// bin/with-node.mjs bench/memory.ts`. Needs the prerequisites of `npm run cluster`. `--services 1000` sets the number of
-// Services for the last table. `--metallb DIRECTORY` then runs MetalLB's static `controller` and `speaker` in the same Pods.
+// The working set of speakers and controllers in a real cluster of three nodes, from the kubelet metric that `kubectl top` shows.
+// Needs what `npm run cluster` needs. Each run starts new Pods, and reads their working set after `--seconds`.
+//
+//   node bin/with-node.mjs bench/memory.ts [--runs 5] [--seconds 90] [--services 1]
+//     --bgp                  adds a BGP peer to layer 2
+//     --metallb DIRECTORY    afterwards runs MetalLB's static programs `controller` and `speaker` in the same chart
 import fs from "node:fs"
 import path from "node:path"
+import { setTimeout } from "node:timers/promises"
 import { layerTar } from "../deploy/image/layer.ts"
 import { platforms } from "../deploy/image/image.ts"
 import { writeArchive } from "../deploy/image/oci.ts"
 import type { KubeObject } from "../lab/kube.ts"
-import { configuration, layer2Pool, service } from "../lab/objects.ts"
+import { configuration, layer2Pool, service, systemNamespace } from "../lab/objects.ts"
 import { serviceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
-import { type DevCluster, startCluster } from "../dev-cluster/cluster.ts"
+import type { DevCluster } from "../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../dev-cluster/demo.ts"
 import { firstProcess } from "../dev-cluster/node.ts"
-import { addService, application, configure, installTroupe } from "../dev-cluster/troupe.ts"
+import { addService, application, installTroupe, speakersReady } from "../dev-cluster/troupe.ts"
+import { describeMachine, formatMedianAndRange, printTable } from "./bgp/statistics.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
+import { onCluster } from "./support/cluster.ts"
 
-const { services, seconds, metallb } = parseBenchOptions({ services: 1000, seconds: 30, metallb: "" })
+const options = parseBenchOptions({ runs: 5, seconds: 90, services: 1, bgp: false, metallb: "" })
+const inSystem = `--namespace=${systemNamespace}`
+const controllers = "deployment/metallb-controller"
+/** Working sets in MiB, by program and role. */
+const results = new Map<string, number[]>()
 
-interface Process {
-  readonly name: string
-  readonly residentMb: number
-  readonly cpuSeconds: number
-}
-
-/** Prints lines such as `speaker 110592 155`: the role, the RSS in kB, and the CPU time in hundredths of a second. */
-const script = `for p in /proc/[0-9]*; do
-  for role in speaker controller; do
-    tr '\\0' ' ' 2>/dev/null <$p/cmdline | grep -qE "^(/bin/node .*)?/$role " || continue
-    echo $role $(awk '/^VmRSS/{print $2}' $p/status) $(awk '{print $14 + $15}' $p/stat)
-  done
-done`
-
-async function daemons(cluster: DevCluster): Promise<readonly Process[]> {
-  const found = await Promise.all(
-    cluster.layout.nodes.map(async ({ name: node }) => {
-      const ran = await cluster.inNode(node, "sh", ["-c", script])
-      return ran.out.split("\n").flatMap((line) => {
-        const [role, kb, hundredths] = line.split(" ")
-        if (role === undefined || hundredths === undefined) return []
-        return [{ name: `${role} ${node}`, residentMb: Number(kb) / 1024, cpuSeconds: Number(hundredths) / 100 }]
-      })
-    }),
+/** Returns the working set of each running container of the release. */
+async function readWorkingSets(cluster: DevCluster) {
+  const running = (await cluster.kubectl([inSystem, "get", "pods", "--output=name"])).split("\n")
+  const pages = await Promise.all(
+    cluster.layout.nodes.map(({ name }) =>
+      cluster.kubectl(["get", `--raw=/api/v1/nodes/${name}/proxy/metrics/resource`]),
+    ),
   )
-  return found.flat().sort((a, b) => (a.name < b.name ? -1 : 1))
+  const samples = pages
+    .join("\n")
+    .matchAll(/^container_memory_working_set_bytes\{container="(\w+)".*pod="(.+)"\} (\S+)/gm)
+  return [...samples]
+    .map(([, role = "", pod = "", bytes]) => ({ role, pod, mib: Number(bytes) / 2 ** 20 }))
+    .filter(({ pod }) => running.includes(`pod/${pod}`))
 }
 
-async function show(cluster: DevCluster, title: string, started: readonly Process[] = []): Promise<void> {
-  const before = await daemons(cluster)
-  await new Promise((resolve) => setTimeout(resolve, seconds * 1000))
-  const after = await daemons(cluster)
-  const cpuSeconds = (of: readonly Process[], name: string) =>
-    of.find((one) => one.name === name)?.cpuSeconds ?? Number.NaN
-  console.log(`\n${title}`)
-  console.table(
-    after.map(({ name, residentMb, cpuSeconds: now }) => ({
-      process: name,
-      "RSS, MB": Math.round(residentMb),
-      "CPU at rest, %": +((100 * (now - cpuSeconds(before, name))) / seconds).toFixed(1),
-      ...(started.length > 0 && { "CPU until ready, s": cpuSeconds(started, name) }),
-    })),
-  )
+async function measure(cluster: DevCluster, program: "Troupe" | "MetalLB", ip: string): Promise<void> {
+  for (let run = 0; run < options.runs; run++) {
+    await cluster.kubectl([inSystem, "delete", "pods", "--all"], { timeoutMs: 120_000 })
+    await speakersReady(cluster)
+    await cluster.kubectl([inSystem, "rollout", "status", controllers], { timeoutMs: 120_000 })
+    await Promise.all([waitForAllBackends(cluster, ip), setTimeout(options.seconds * 1000)])
+    const lease = [inSystem, "get", "lease", "troupe-controller", "--output=jsonpath={.spec.holderIdentity}"]
+    const holder = program === "Troupe" ? await cluster.kubectl(lease) : undefined
+    for (const { role, pod, mib } of await readWorkingSets(cluster)) {
+      const isStandby = role === "controller" && holder?.startsWith(pod) === false
+      const row = `${program} ${isStandby ? "standby " : ""}${role}`
+      results.set(row, [...(results.get(row) ?? []), mib])
+      console.log(`${row}: ${mib.toFixed(1)} MiB`)
+    }
+  }
 }
 
-/** A range for benchmarks (RFC 2544): the lab's own pool is small. */
-const manyAddresses = layer2Pool("many", ["198.18.0.0/16"])
+/** Adds Services with addresses from the range for benchmarks (RFC 2544), because the lab's own pool is small. */
+async function addManyServices(cluster: DevCluster, count: number): Promise<void> {
+  await cluster.apply(layer2Pool("many", ["198.18.0.0/16"]))
+  const more = Array.from({ length: count }, (_, i) => service(`more-${i}`, "many"))
+  for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
+  await until("addresses for all", 300_000, async () => {
+    const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as { items: KubeObject[] }
+    return items.filter((one) => serviceIps(one).length > 0).length > count
+  })
+}
 
-/** Installs the same chart with MetalLB's programs in the image. The Pods differ only in the user, which must be root. */
+/** The same chart with MetalLB's programs in the image: the speaker runs as root, and there is one controller. */
 async function installMetalLB(cluster: DevCluster, directory: string): Promise<void> {
   const platform = platforms.find(({ architecture }) => (architecture === "arm64") === (process.arch === "arm64"))
   if (platform === undefined) throw new Error(`there is no image for ${process.arch}`)
@@ -77,7 +84,7 @@ async function installMetalLB(cluster: DevCluster, directory: string): Promise<v
   const tar = await layerTar([program("controller"), program("speaker")])
   const file = path.join(directory, "image.tar")
   await writeArchive(file, "bench.test/programs:tried", [
-    { platform, layers: [{ description: "programs", tar }], entrypoint: ["/speaker"], environment: [] },
+    { platform, layers: [{ what: "programs", tar }], entrypoint: ["/speaker"], environment: [] },
   ])
   for (const { name } of cluster.layout.nodes) {
     const first = firstProcess(cluster.processes.pid(name))
@@ -88,36 +95,32 @@ async function installMetalLB(cluster: DevCluster, directory: string): Promise<v
   }
   const of = (role: string) => [`${role}.image.repository=bench.test/programs`, `${role}.image.tag=tried`]
   const root = ["runAsNonRoot=false", "runAsUser=0"].map((set) => `speaker.securityContext.${set}`)
-  await installTroupe(cluster, ...[...of("controller"), ...of("speaker"), ...root].flatMap((set) => ["--set", set]))
+  // MetalLB's controller reads its webhook certificate from a volume. Helm keeps this patch.
+  const volumeMounts = [{ name: "cert", mountPath: "/tmp/k8s-webhook-server/serving-certs" }]
+  const spec = {
+    containers: [{ name: "controller", volumeMounts }],
+    volumes: [{ name: "cert", secret: { secretName: "metallb-webhook-cert" } }],
+  }
+  const patch = JSON.stringify({ spec: { template: { spec } } })
+  await cluster.kubectl([inSystem, "patch", controllers, `--patch=${patch}`])
+  const values = [...of("controller"), ...of("speaker"), ...root, "controller.replicas=1"]
+  await installTroupe(cluster, ...values.flatMap((set) => ["--set", set]))
 }
 
-const cluster = await startCluster({ name: "memory", onProgress: (line) => console.log(line) })
-try {
+const isDone = await onCluster("memory", async (cluster) => {
   await installTroupe(cluster)
-  const started = await daemons(cluster)
   await cluster.apply([application(cluster.layout.nodes.length)])
-  await cluster.apply(configuration(cluster.layout).filter(({ kind }) => kind !== "BGPPeer"))
-  await addService(cluster, "web")
-  await show(cluster, "one Service, layer 2 alone", started)
-  await configure(cluster)
-  await show(cluster, "one Service, with a BGP peer")
-  if (services > 1) {
-    await cluster.apply(manyAddresses)
-    const more = Array.from({ length: services - 1 }, (_, i) => service(`more-${i}`, "many"))
-    // Apply in batches, because kubectl is slow.
-    for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
-    await until("addresses for all", 300_000, async () => {
-      const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as {
-        items: KubeObject[]
-      }
-      return items.filter((one) => serviceIps(one).length > 0).length >= services
-    })
-    await show(cluster, `${services} Services`)
-  }
-  if (metallb !== "") {
-    await installMetalLB(cluster, metallb)
-    await show(cluster, `MetalLB's programs, Services: ${services}`)
-  }
-} finally {
-  await cluster.stop()
-}
+  await cluster.apply(configuration(cluster.layout).filter(({ kind }) => options.bgp || kind !== "BGPPeer"))
+  const { ipv4 } = await addService(cluster, "web")
+  if (options.services > 1) await addManyServices(cluster, options.services - 1)
+  await measure(cluster, "Troupe", ipv4)
+  if (options.metallb === "") return
+  await installMetalLB(cluster, options.metallb)
+  await measure(cluster, "MetalLB", ipv4)
+})
+console.log(`\n${describeMachine()}; median (minimum–maximum)`)
+printTable(
+  ["", "processes", "working set, MiB"],
+  [...results].map(([row, samples]) => [row, String(samples.length), formatMedianAndRange(samples)]),
+)
+process.exit(isDone ? 0 : 1)

@@ -74,6 +74,8 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     ...first,
     `--namespace=${systemNamespace}`,
     ...(role === "speaker" ? [`--node-name=${netns}`, `--pod-name=pod-${node}`] : ["--webhook-mode=disabled"]),
+    // Several controllers run side by side, and a standby would use less than a leader.
+    ...(role === "controller" && program.isTroupe ? ["--leader-elect=false"] : []),
     ...(gossip ? [`--ml-bindaddr=${nodeAddress(node)}`, `--ml-labels=ring=${program.name}`] : []),
     ...(program.isTroupe ? [`--kubeconfig=${proxy.kubeconfig}`, `--debug-socket=${socket}`] : []),
   ]
