@@ -84,7 +84,7 @@ async function installMetalLB(cluster: DevCluster, directory: string): Promise<v
   const tar = await layerTar([program("controller"), program("speaker")])
   const file = path.join(directory, "image.tar")
   await writeArchive(file, "bench.test/programs:tried", [
-    { platform, layers: [{ what: "programs", tar }], entrypoint: ["/speaker"], environment: [] },
+    { platform, layers: [{ description: "programs", tar }], entrypoint: ["/speaker"], environment: [] },
   ])
   for (const { name } of cluster.layout.nodes) {
     const first = firstProcess(cluster.processes.pid(name))

@@ -1,6 +1,16 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { generateKeyPairSync, randomBytes } from "node:crypto"
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import {
+  closeSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs"
 import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import path from "node:path"
@@ -41,6 +51,8 @@ export interface KubeApiServer {
   readonly kubeconfig: string
   /** Returns the distinct API calls of controller and speaker from the audit log. */
   readonly calls: () => readonly ApiCall[]
+  /** Copies etcd's data. The returned function stops both servers, and starts them again from this copy. */
+  readonly snapshot: () => () => Promise<void>
   readonly stop: () => Promise<void>
 }
 
@@ -63,9 +75,12 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
     for (const child of children) child.kill("SIGKILL")
   }
   process.once("exit", atExit)
+  const endAll = async () => {
+    for (const child of children.splice(0).toReversed()) await end(child)
+  }
   const stop = async () => {
     process.removeListener("exit", atExit)
-    for (const child of children.toReversed()) await end(child)
+    await endAll()
     rmSync(directory, { recursive: true, force: true })
   }
   try {
@@ -75,14 +90,24 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
     // Another process may take the free port first.
     for (let attempt = 1; ; attempt++) {
       const port = await freePort()
-      const child = launch(server, [...onLoopback(port), ...audit], directory, "kube-apiserver")
-      children.push(child)
       const kubeconfig = path.join(directory, "kubeconfig")
       writeKubeconfig(kubeconfig, `https://127.0.0.1:${port}`, authority, token)
-      if (await waitUntilReady(child, directory, kubeconfig))
-        return { kubeconfig, stop, calls: () => auditedCalls(directory) }
-      if (attempt === portAttempts)
-        throw new Error(`kube-apiserver does not start:\n${tail(directory, "kube-apiserver")}`)
+      const tryStart = () => {
+        const child = launch(server, [...onLoopback(port), ...audit], directory, "kube-apiserver")
+        children.push(child)
+        return waitUntilReady(child, directory, kubeconfig)
+      }
+      const snapshot = () => {
+        const putBack = copyData(children[0], directory)
+        return async () => {
+          await endAll()
+          putBack()
+          children.push(startEtcd(found.etcd, directory))
+          if (!(await tryStart())) throw startFailure(directory)
+        }
+      }
+      if (await tryStart()) return { kubeconfig, stop, snapshot, calls: () => auditedCalls(directory) }
+      if (attempt === portAttempts) throw startFailure(directory)
     }
   } catch (error) {
     await stop()
@@ -90,9 +115,29 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
   }
 }
 
+const startFailure = (directory: string): Error =>
+  new Error(`kube-apiserver does not start:\n${tail(directory, "kube-apiserver")}`)
+
+/** Copies the data directory while etcd is paused. Returns a function that replaces the directory with the copy. */
+function copyData(etcd: ChildProcess | undefined, directory: string): () => void {
+  const [data, copy] = [path.join(directory, "data"), path.join(directory, "snapshot")]
+  etcd?.kill("SIGSTOP")
+  try {
+    cpSync(data, copy, { recursive: true })
+  } finally {
+    etcd?.kill("SIGCONT")
+  }
+  return () => {
+    rmSync(data, { recursive: true })
+    renameSync(copy, data)
+  }
+}
+
 /** Starts etcd on Unix sockets, which avoids port conflicts. */
 function startEtcd(program: string, directory: string): ChildProcess {
   const peer = "http://127.0.0.1:2380"
+  // A killed etcd leaves its sockets behind.
+  for (const socket of ["etcd.sock:0", "peer.sock:0"]) rmSync(path.join(directory, socket), { force: true })
   return launch(
     program,
     [

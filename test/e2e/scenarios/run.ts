@@ -50,7 +50,7 @@ export function runScenarios(
   ava.after.always("the cluster ends", () => cluster?.end())
   const withWire = requires(namespaces, "arping", "curl")
   for (const scenario of scenarios.filter(allowed)) {
-    const test = scenario.needs === "wire" ? withWire : ava
+    const test = scenario.needs === "wire" || scenario.needs === "etcd" ? withWire : ava
     test.serial(scenario.name, async (t: ExecutionContext) => {
       t.timeout(scenarioWithinMs)
       if (cluster === undefined) throw new Error("there is no cluster")

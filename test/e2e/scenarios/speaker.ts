@@ -283,6 +283,41 @@ export const speakerScenarios: readonly Scenario[] = [
       await ok(["delete", "secret", "memberlist", "-n", installNamespace])
     },
   },
+  {
+    name: "after a restore of etcd, the speaker and the controller follow the restored Services",
+    needs: "etcd",
+    async run(t, cluster) {
+      const { apply, gets, ok } = cluster
+      const { wire, start } = await speakerHost(t, cluster, "speaker-1")
+      const speaker = await start("speaker-1")
+      const isAnswered = async (address: string) =>
+        (await wire.clientTries("arping", "-c", "1", "-w", "1", "-I", "eth0", address)).includes(Wire.hostMac)
+      const answersOnly = (address: string, other: string) =>
+        until(`ARP replies for ${address} and none for ${other}`, timeoutMs, async () => {
+          return (await isAnswered(address)) && !(await isAnswered(other))
+        })
+      const [first, second] = ["192.0.2.100", "192.0.2.101"]
+      await apply(pool("p", ["192.0.2.100/31"]), layer2Advertisement("all"), service("old"), endpoints("old"))
+      await answersOnly(first, second)
+      const restore = cluster.server.snapshot?.()
+
+      await apply(service("new"), endpoints("new"))
+      await gets("new", [second])
+      await ok(["delete", "service", "old", "-n", apps])
+      await answersOnly(second, first)
+
+      await restore?.()
+      await answersOnly(first, second)
+      // The controller must know that the first address is in use again, and that the second is free.
+      await apply(service("later"), endpoints("later"))
+      await gets("later", [second])
+      await until("an ARP reply", timeoutMs, () => isAnswered(second))
+      t.deepEqual((await cluster.see("old")).addresses, [first])
+      // A starting API server forbids everything until it has loaded the roles, so these logs would fail the check of the rights.
+      await cluster.daemons.end(speaker)
+      await cluster.daemons.stopController()
+    },
+  },
 ]
 
 const sessionStates = "troupe.dev/v1beta1/bgpsessionstates"
