@@ -1,58 +1,58 @@
 // Packet rates and fail-over times on a simulated segment: `node bin/with-node.mjs bench/heartbeats.ts [--nodes 3,100,1000]`.
-import type { Ip } from "../protocols/ip.ts"
-import { Model, peakPerSecond, randomFrom } from "../test/support/liveness/model.ts"
+import { type Model, randomFrom } from "../test/support/liveness/model.ts"
+import { measureRates, modelWithAddresses, type Rates } from "../test/support/liveness/rates.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 const options = parseBenchOptions({ nodes: [3, 100, 1000], addresses: 5000, runs: 5 })
 
-/** Runs `work` and returns the highest rates of any node in any second. Announcements are not counted. */
-function peaks(model: Model, work: () => void): readonly number[] {
-  const sent = model.nodes.map(() => ({ heartbeats: [] as number[], arp: [] as number[] }))
-  model.tap = ({ index }, frame) => {
-    if ("kind" in frame) sent[index]?.heartbeats.push(model.nowMs)
-    else if (frame.type !== "announcement") sent[index]?.arp.push(model.nowMs)
-  }
-  work()
-  model.tap = undefined
-  return (["heartbeats", "arp"] as const).map((kind) => Math.max(...sent.map((times) => peakPerSecond(times[kind]))))
+/** Runs the model until `isDone`, and for three more seconds. Returns the milliseconds until `isDone`. */
+function runUntil(model: Model, isDone: () => boolean): number {
+  const fromMs = model.nowMs
+  while (!isDone() && model.nowMs < fromMs + 30_000) model.run(1)
+  const tookMs = model.nowMs - fromMs
+  model.run(3000)
+  return tookMs
 }
 
-const row = (cells: readonly unknown[]) => console.log(`| ${cells.join(" | ")} |`)
-row([
-  "nodes",
-  "heartbeats/s at rest",
-  "ARP/s at rest",
-  "heartbeats/s in a failure",
-  "ARP/s in a failure",
-  "fail-over p50",
-  "max",
-])
+const printRow = (cells: readonly unknown[]) => console.log(`| ${cells.join(" | ")} |`)
+printRow(["nodes", "phase", "heartbeats/s", "of these, broadcasts", "ARP/s", "all addresses moved, p50", "max"])
 for (const nodes of options.nodes) {
   const random = randomFrom(nodes)
-  const rankings = new Map<Ip, readonly number[]>()
-  for (let i = 0; i < options.addresses; i++) {
-    const ranking = new Set([i % nodes])
-    while (ranking.size < Math.min(nodes, 5)) ranking.add(Math.floor(random() * nodes))
-    rankings.set(`10.1.${i >> 8}.${i & 255}` as Ip, [...ranking])
+  const model = modelWithAddresses(nodes, options.addresses)
+  const phases = new Map<string, { readonly rates: Rates; readonly tookMs: number | undefined }[]>()
+  const measure = (phase: string, work: () => number | undefined) => {
+    let tookMs: number | undefined
+    const rates = measureRates(model, () => void (tookMs = work()))
+    phases.set(phase, [...(phases.get(phase) ?? []), { rates, tookMs }])
   }
-  const model = new Model({ seed: 1, nodes, rankings }).run(9000)
-  const atRest = peaks(model, () => model.run(3000))
-  const timesMs: number[] = []
-  const failures = Array.from({ length: options.runs }, () => {
+  measure("all nodes start", () => void model.run(15_000))
+  measure("at rest", () => void model.run(3000))
+  for (let run = 0; run < options.runs; run++) {
     const node = model.node(Math.floor(random() * nodes))
-    const led = [...rankings.keys()].filter((ip) => model.cache.get(ip) === node.mac)
-    const rates = peaks(model, () => {
-      const fromMs = model.run(1000 + Math.floor(125 * random())).nowMs
-      node.canSend = node.canReceive = false
-      while (led.some((ip) => model.cache.get(ip) === node.mac) && model.nowMs < fromMs + 5000) model.run(1)
-      timesMs.push(model.nowMs - fromMs)
-      model.run(1000)
-    })
-    node.canSend = node.canReceive = true
-    model.run(5000)
-    return rates
-  })
-  timesMs.sort((a, b) => a - b)
-  const inFailure = [0, 1].map((i) => Math.max(...failures.map((rates) => rates[i] ?? 0)))
-  row([nodes, ...atRest, ...inFailure, `${timesMs[timesMs.length >> 1]} ms`, `${timesMs.at(-1)} ms`])
+    const led = [...model.options.rankings].flatMap(([ip, [leader]]) => (leader === node.index ? [ip] : []))
+    const hasMoved = () => led.every((ip) => model.cache.get(ip) !== node.mac)
+    const hasReturned = () => led.every((ip) => model.answering(ip).join() === String(node.index))
+    const setLink = (isUp: boolean) => void (node.canSend = node.canReceive = isUp)
+    const setGossip = (isDead: boolean) => {
+      for (const other of model.nodes.filter((each) => each !== node)) {
+        if (isDead) other.dead.add(node.index)
+        else other.dead.delete(node.index)
+        other.elect()
+      }
+    }
+    model.run(Math.floor(125 * random()))
+    measure("a node is cut off", () => (setLink(false), runUntil(model, hasMoved)))
+    measure("it returns", () => (setLink(true), runUntil(model, hasReturned)))
+    node.stop()
+    runUntil(model, hasMoved)
+    setGossip(true)
+    measure("a node joins", () => (node.start(), setGossip(false), runUntil(model, hasReturned)))
+    model.run(2000)
+  }
+  for (const [phase, results] of phases) {
+    const peak = (kind: keyof Rates) => Math.max(...results.map(({ rates }) => rates[kind]))
+    const timesMs = results.flatMap(({ tookMs }) => tookMs ?? []).sort((a, b) => a - b)
+    const times = [timesMs[timesMs.length >> 1], timesMs.at(-1)].map((ms) => (ms === undefined ? "" : `${ms} ms`))
+    printRow([nodes, phase, peak("heartbeats"), peak("broadcasts"), peak("arp"), ...times])
+  }
 }

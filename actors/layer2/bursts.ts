@@ -8,6 +8,8 @@ export type Bursts = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
+  /** One announcement is due outside the schedule. */
+  readonly hasExtra?: true
 }
 
 const burstsPerAddress = 5
@@ -15,7 +17,7 @@ const intervalMs = 1100
 /** Number of addresses announced in one go. Waiting requests are answered between batches. */
 const batchSize = 64
 
-/** Begins the bursts of addresses that are only in `now`, and ends those that are only in `before`. All others go on. */
+/** Starts the bursts of addresses that are only in `now`, and cancels those that are only in `before`. */
 export function updateBursts(bursts: Bursts, before: ReadonlySet<Ip>, now: ReadonlySet<Ip>, nowMs: number): Bursts {
   const next = new Map(bursts)
   for (const ip of before) if (!now.has(ip)) next.delete(ip)
@@ -27,6 +29,13 @@ export function updateBursts(bursts: Bursts, before: ReadonlySet<Ip>, now: Reado
 export function restartBursts(bursts: Bursts, ips: readonly Ip[], nowMs: number): Bursts {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
+  return next
+}
+
+/** Adds one immediate announcement for each address. Running bursts keep their schedule. */
+export function addAnnouncements(bursts: Bursts, ips: readonly Ip[]): Bursts {
+  const next = new Map(bursts)
+  for (const ip of ips) next.set(ip, { left: 0, dueMs: Infinity, ...bursts.get(ip), hasExtra: true })
   return next
 }
 
@@ -43,14 +52,16 @@ export function takeDue(
   const due: Ip[] = []
   const next = new Map(bursts)
   for (const isFirst of [true, false]) {
-    for (const [ip, { left, dueMs }] of bursts) {
+    for (const [ip, { left, dueMs, hasExtra }] of bursts) {
       if (due.length === batchSize) break
-      if (dueMs > nowMs || (left === burstsPerAddress) !== isFirst) continue
+      if ((dueMs > nowMs && hasExtra !== true) || (left === burstsPerAddress) !== isFirst) continue
       if (!trySend(ip)) return { due, bursts: next, isLimited: true }
       due.push(ip)
       // Reinserting moves the address to the end of the queue.
       next.delete(ip)
-      if (left > 1) next.set(ip, { left: left - 1, dueMs: nowMs + intervalMs })
+      if (dueMs === Infinity) continue
+      if (dueMs > nowMs) next.set(ip, { left, dueMs })
+      else if (left > 1) next.set(ip, { left: left - 1, dueMs: nowMs + intervalMs })
       else if (repeatMs !== undefined) next.set(ip, { left: 0, dueMs: nowMs + repeatMs })
     }
   }
@@ -61,6 +72,6 @@ export function takeDue(
 export function nextInMs(bursts: Bursts, nowMs: number): number | undefined {
   if (bursts.size === 0) return undefined
   let firstMs = Number.POSITIVE_INFINITY
-  for (const { dueMs } of bursts.values()) firstMs = Math.min(firstMs, dueMs)
+  for (const { dueMs, hasExtra } of bursts.values()) firstMs = Math.min(firstMs, hasExtra === true ? nowMs : dueMs)
   return Math.max(0, firstMs - nowMs)
 }

@@ -9,7 +9,7 @@ export interface FrameCounts {
   readonly responsesSent: ReadonlyMap<Ip, number>
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
-  /** Requests that other speakers send for `troupe diagnose`, counted for each address and each sender. The newest is last. */
+  /** Probes of other speakers for `troupe diagnose`, by address and sender, newest last. */
   readonly inquiries: ReadonlyMap<string, ProbeCounts>
   readonly requesters: Requesters
 }
@@ -26,7 +26,7 @@ export interface ProbeCounts {
   readonly byBroadcast: number
   readonly unicastToThisNode: number
   readonly answered: number
-  /** When the last request came. */
+  /** Monotonic time of the last probe. */
   readonly atMs: number
 }
 const maxProbeSenders = 256
@@ -154,7 +154,7 @@ export class FrameTotals {
 
 const maxFullReport = 16
 
-/** Completes a partial report with the totals of the report before it, whose records are changed in place. */
+/** Completes a partial report with the totals of the previous report. Modifies the records of `before`. */
 export function mergeReports(before: Layer2Report | undefined, { isPartial, ...report }: Layer2Report): Layer2Report {
   if (isPartial !== true || before === undefined) return report
   for (const counter of counters) {

@@ -6,7 +6,7 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import { type Answer, answerOn, changedOverrides, includesInterface, applyOverrides } from "./answers.ts"
-import { restartBursts, type Bursts, updateBursts, nextInMs, takeDue } from "./bursts.ts"
+import { addAnnouncements, restartBursts, type Bursts, updateBursts, nextInMs, takeDue } from "./bursts.ts"
 import { type FrameCounts, FrameCounter } from "./counts.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
 import { LinkActivity } from "./link-activity.ts"
@@ -14,13 +14,13 @@ import type { NodeResources } from "./node-resources.ts"
 import { type Protocol, Responder } from "./responder.ts"
 import { watchedOn } from "./watch-of.ts"
 import { watchActor, type WatchMessage, type WatchReports, type WatchOutput } from "./watch.ts"
-import { noOverrides } from "./wire.ts"
+import { noOverrides } from "./overrides.ts"
 
 export interface InterfaceConfig {
   readonly settings: InterfaceSettings
   readonly resources: NodeResources
   readonly parent: ActorRef<InterfaceReport | WatchReports>
-  /** The one table of this thread. The parent changes it, and then sends `desired` with the changed addresses. */
+  /** The address table, shared by all interfaces. The parent changes it, and then sends `desired` with the changed addresses. */
   readonly table: ReadonlyMap<Ip, Layer2Address>
   readonly isOwnMac: (mac: string) => boolean
 }
@@ -68,18 +68,18 @@ export interface InterfaceState {
   readonly frameCounter: FrameCounter
   readonly activity: LinkActivity
   readonly desired: InterfaceDesired | undefined
-  /** The table's answers that are in force. */
+  /** The active answers from the table. */
   readonly answers: Map<Ip, Answer>
-  /** Changed answers. They come into force when the watch has seen the change. Undefined: the watch is up to date. */
+  /** Changed answers. They take effect when the watch has seen the change. Undefined: the watch is up to date. */
   readonly waiting: Map<Ip, Answer> | undefined
-  /** The addresses that concern the watch. */
+  /** The addresses that the watch tracks. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<WatchMessage> | undefined
   readonly generation: number
   readonly overrides: AnswerOverrides
   readonly responders: Readonly<Partial<Record<Protocol, Responder>>>
-  /** The addresses that are announced: wanted here, and their protocol has a socket. */
+  /** The addresses that this interface announces. Their protocol has an open socket. */
   readonly announced: Set<Ip>
   readonly bursts: Bursts
   /** The interface name to report when all hand-overs have ended. Absent if the parent is not waiting. */
@@ -201,11 +201,11 @@ function desired(before: InterfaceState, message: InterfaceDesired, context: Sel
 const selectionOf = ({ arp, ndp, watch }: InterfaceDesired): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
-/** Brings the waiting answers into force. */
-function commit(state: InterfaceState, livenessConfig: AnswerOverrides, context: Self): InterfaceState {
+/** Activates the waiting answers. */
+function commit(state: InterfaceState, overrides: AnswerOverrides, context: Self): InterfaceState {
   context.timers.cancel("watch-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
-  return reconcile({ ...state, waiting: undefined }, livenessConfig, state.waiting?.keys() ?? [], context)
+  return reconcile({ ...state, waiting: undefined }, overrides, state.waiting?.keys() ?? [], context)
 }
 
 function spawnWatch(
@@ -244,28 +244,24 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
 
 /** Returns the overrides that a new watch inherits, including announced addresses that this node no longer leads. */
 function inheritedOverrides(
-  { overrides: livenessConfig, announced }: InterfaceState,
+  { overrides, announced }: InterfaceState,
   addresses: readonly RankedAddress[],
 ): AnswerOverrides {
-  const others = addresses.filter(
-    ({ ip, role }) => role !== "own" && announced.has(ip) && !livenessConfig.taken.has(ip),
-  )
-  if (others.length === 0) return livenessConfig
+  const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
+  if (others.length === 0) return overrides
   return {
-    ...livenessConfig,
-    handingOver: new Set([...(livenessConfig.handingOver ?? []), ...others.map(({ ip }) => ip)]),
+    ...overrides,
+    handingOver: new Set([...(overrides.handingOver ?? []), ...others.map(({ ip }) => ip)]),
   }
 }
 
 function onOverrides(
   state: InterfaceState,
-  { generation, overrides: livenessConfig }: Extract<WatchOutput, { kind: "overrides" }>,
+  { generation, overrides }: Extract<WatchOutput, { kind: "overrides" }>,
   context: Self,
 ): InterfaceState {
   if (state.watch === undefined) return state
-  return generation === state.generation
-    ? commit(state, livenessConfig, context)
-    : reconcile(state, livenessConfig, [], context)
+  return generation === state.generation ? commit(state, overrides, context) : reconcile(state, overrides, [], context)
 }
 
 function announceAgain(
@@ -275,12 +271,10 @@ function announceAgain(
   context: Self,
 ): InterfaceState {
   const announced = ips.filter((ip) => state.announced.has(ip))
-  // A single announcement that the packet limit refuses is queued as a burst.
-  const queued = mode === "burst" ? announced : announced.filter((ip) => !tryAnnounce(state, ip))
-  return announce(
-    { ...state, bursts: restartBursts(state.bursts, queued, context.environment.clock.monotonicMs()) },
-    context,
-  )
+  const nowMs = context.environment.clock.monotonicMs()
+  const bursts =
+    mode === "burst" ? restartBursts(state.bursts, announced, nowMs) : addAnnouncements(state.bursts, announced)
+  return announce({ ...state, bursts }, context)
 }
 
 const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
@@ -289,7 +283,7 @@ const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
 /** Updates the sockets, and the multicast groups and announcements of the addresses that `changed` or whose override did. */
 function reconcile(
   state: InterfaceState,
-  livenessConfig: AnswerOverrides,
+  overrides: AnswerOverrides,
   changed: Iterable<Ip>,
   context: Self,
 ): InterfaceState {
@@ -298,34 +292,34 @@ function reconcile(
   const arp = responderFor("arp", state, desired, context)
   const ndp = responderFor("ndp", state, desired, context)
   const responders = { ...(arp === undefined ? {} : { arp }), ...(ndp === undefined ? {} : { ndp }) }
-  const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, livenessConfig) }
+  const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, overrides) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
-  const all = hasSameSockets ? [] : [...answers.keys(), ...changedOverrides(noOverrides, livenessConfig)]
+  const all = hasSameSockets ? [] : [...answers.keys(), ...changedOverrides(noOverrides, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
-  for (const ip of new Set([...changed, ...changedOverrides(state.overrides, livenessConfig), ...all])) {
+  for (const ip of new Set([...changed, ...changedOverrides(state.overrides, overrides), ...all])) {
     const protocol = protocolOf(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
     // An address that is being handed over is answered for, but its new leader announces it.
-    if (!isAnswered || livenessConfig.handingOver?.has(ip) === true) {
+    if (!isAnswered || overrides.handingOver?.has(ip) === true) {
       if (announced.delete(ip)) ended.add(ip)
     } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {
       announced.add(ip)
       started.add(ip)
     }
   }
-  const next = { ...state, livenessConfig, responders }
+  const next = { ...state, overrides, responders }
   if (ended.size + started.size === 0) return reportHandOverEnd(next, context)
   const bursts = updateBursts(state.bursts, ended, started, context.environment.clock.monotonicMs())
   return reportHandOverEnd(announce({ ...next, bursts }, context), context)
 }
 
 function reportHandOverEnd(state: InterfaceState, context: Self): InterfaceState {
-  const { handingOver: name, waiting, overrides: livenessConfig, ...rest } = state
-  if (name === undefined || waiting !== undefined || livenessConfig.handingOver !== undefined) return state
+  const { handingOver: name, waiting, overrides, ...rest } = state
+  if (name === undefined || waiting !== undefined || overrides.handingOver !== undefined) return state
   context.send(state.config.parent, { kind: "interface-handed-over", name })
-  return { ...rest, waiting, overrides: livenessConfig }
+  return { ...rest, waiting, overrides }
 }
 
 const protocolOf = (ip: Ip): Protocol => (familyOf(ip) === "ipv4" ? "arp" : "ndp")

@@ -14,13 +14,21 @@ import { noCounts, FrameTotals } from "./counts.ts"
 import { replyIfDone, addWaiter, finishInterface } from "./handing-over.ts"
 import { interfaceActor, type InterfaceMessage, type InterfaceReport, type InterfaceSettings } from "./interface.ts"
 import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
-import { linksOf, macsOf, mastersOf, mergeMonitoredNodes, buildLayer2Report, withMonitoredNodes } from "./report.ts"
+import {
+  linksOf,
+  macsOf,
+  macTextOf,
+  mastersOf,
+  mergeMonitoredNodes,
+  buildLayer2Report,
+  withMonitoredNodes,
+} from "./report.ts"
 import { NodeResources } from "./node-resources.ts"
 import { compilePattern, type InterfacePattern, decideInterfaceUse, type NamePattern } from "./selection.ts"
 import { countRequests } from "./request-counts.ts"
 import type { ActiveInterface, Layer2State } from "./state.ts"
 import type { WatchReports } from "./watch.ts"
-import { sumLivenessCounts } from "./wire.ts"
+import { sumLivenessCounts } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
@@ -53,10 +61,7 @@ type Self = Context<Layer2Message>
 const scanEveryMs = 10_000
 /** With more than 40 interfaces the interval grows, so that the cost at rest does not. */
 const scanMsPerInterface = 250
-/**
- * A node that starts many Pods changes many links at the same time. One scan after this pause is enough for all of
- * them.
- */
+/** Minimum time between two scans. It merges the link events of many Pods that start together. */
 const scanPauseMs = 50
 const reportPauseMs = 1000
 const maxSubscribers = 16
@@ -296,7 +301,8 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     handingOver: replyIfDone(handed, context),
   }
   state.ownMacs.clear()
-  for (const mac of macs) state.ownMacs.add(mac)
+  // A bond in the mode balance-alb puts the MACs of its ports into ARP replies.
+  for (const { link, use } of judged) if (use.arp || use.ndp || link.hasMaster) state.ownMacs.add(macTextOf(link))
   for (const [name, now] of answering) {
     if (mode === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }

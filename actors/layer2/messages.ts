@@ -18,7 +18,7 @@ export type Layer2Command =
   | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<MonitoredNodesReport> }
   /** This speaker is about to stop. It keeps answering, but no longer defends its addresses. */
   | { readonly kind: "leaving" }
-  /** The answer comes when this node no longer answers for any address that the newest table took away. */
+  /** Requests `handed-over` once this node has stopped answering for all addresses that it has lost. */
   | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<HandedOver> }
   /** Queries the requests received for these addresses, for `troupe diagnose`. */
   | {
@@ -35,7 +35,7 @@ export interface Layer2Table {
   readonly taken?: ReadonlySet<Ip>
 }
 
-/** The part of the table that belongs to no address. */
+/** The part of the table that applies to all addresses. */
 export interface Layer2Header {
   readonly livenessConfig?: LivenessConfig
 }

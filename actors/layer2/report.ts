@@ -1,4 +1,4 @@
-import type { AnswerOverrides as OnWire } from "../../cluster/liveness/state.ts"
+import type { AnswerOverrides } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { MonitoredNodesReport, Layer2Report } from "./messages.ts"
@@ -7,7 +7,8 @@ import type { Layer2State } from "./state.ts"
 import { subnetsOf, subnetsOfLink } from "./subnets.ts"
 import type { InterfaceNodesReport } from "./watch.ts"
 
-const macTextOf = memoize(({ mac }: NetworkInterface) => formatMac(mac))
+/** Returns the formatted MAC of an interface. Cached, because each scan needs it. */
+export const macTextOf = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
 /** Returns the MACs of interfaces with a subnet first, then by age: the node meta has room for only 16. */
 export function macsOf(answering: Layer2State["answering"]): readonly string[] {
@@ -16,7 +17,7 @@ export function macsOf(answering: Layer2State["answering"]): readonly string[] {
   return [...new Set([...addressed, ...links].map(macTextOf))]
 }
 
-/** The part of the report on which elections depend. */
+/** Returns the part of the report on which elections depend. */
 export const linksOf = (
   state: Layer2State,
 ): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down"> => ({
@@ -56,8 +57,8 @@ export function mergeMonitoredNodes(interfaces: Layer2State["monitoredNodes"]): 
 /** Builds the report for subscribers, with all totals or only the changed ones. */
 export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"): Layer2Report {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
-  const all = (which: keyof OnWire) =>
-    [...new Set(watchReports.values().flatMap(({ overrides: livenessConfig }) => livenessConfig[which] ?? []))].sort()
+  const all = (which: keyof AnswerOverrides) =>
+    [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[which] ?? []))].sort()
   const handingOver = all("handingOver")
   const silentLeaders = unreachableAddresses(watchReports)
   return {
@@ -89,11 +90,11 @@ const heartbeatsOf = (watchReports: Layer2State["watchReports"]) =>
 
 /** Returns the unreachable addresses, except those whose leader replies on another interface. */
 function unreachableAddresses(watchReports: Layer2State["watchReports"]): Readonly<Record<string, string>> {
-  const missing = [...watchReports].flatMap(([name, { reachability: silentLeaders }]) => {
+  const missing = [...watchReports].flatMap(([name, { reachability }]) => {
     const others = [...watchReports].flatMap(([other, report]) =>
       other === name ? [] : [report.reachability.responsive],
     )
-    return [...silentLeaders.addresses].filter(([, node]) => !others.some((responsive) => responsive.has(node)))
+    return [...reachability.addresses].filter(([, node]) => !others.some((responsive) => responsive.has(node)))
   })
   return Object.fromEntries(missing)
 }

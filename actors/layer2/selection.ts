@@ -25,7 +25,7 @@ export type InterfaceReason =
 const silent = { present: true, arp: false, ndp: false }
 
 /**
- * MetalLB's rules for a host interface, in its order. An interface needs no IPv4 address to answer ARP (VLAN interfaces
+ * Applies MetalLB's rules for a host interface, in its order. An interface needs no IPv4 address to answer ARP (VLAN interfaces
  * without addresses work); for NDP it needs a usable IPv6 link-local address.
  */
 export function decideInterfaceUse(
@@ -46,7 +46,7 @@ export function decideInterfaceUse(
   return { decision: { present: true, arp, ndp }, reasons }
 }
 
-/** fe80::/10, RFC 4291 §2.5.6, past duplicate address detection. */
+/** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6) that has passed duplicate address detection. */
 function isUsableLinkLocal({ address, tentative }: NetworkInterface["addresses"][number]): boolean {
   const ip = parseIp(address)
   return ip !== undefined && !tentative && familyOf(ip) === "ipv6" && /^fe[89ab]/.test(ip)
@@ -63,8 +63,8 @@ export interface PatternError {
 }
 
 /**
- * Compiles a regular expression that is searched in interface names, not anchored. It is in Go's syntax.
- * Undefined: the pattern is empty and matches no name.
+ * Compiles an unanchored regular expression in Go's syntax for interface names. The value is undefined for an empty
+ * pattern, which matches no name.
  */
 export function compilePattern(
   field: InterfacePattern,

@@ -26,6 +26,7 @@ export interface ActiveInterface {
   readonly ndp: boolean
 }
 
+/** The state of the root actor of the layer 2 thread. */
 export interface Layer2State {
   readonly useOf: (link: NetworkInterface) => InterfaceUse
   readonly resources: NodeResources
@@ -36,16 +37,16 @@ export interface Layer2State {
   readonly takenBefore: ReadonlySet<Ip> | undefined
   /** The interfaces that have a watch. */
   readonly watching: Set<string>
-  /** The same as `macs`. The interfaces read this set, so a new link is no message to the others. */
+  /** `macs`, and the MACs of all ports of bonds and bridges. The interface actors share this set. */
   readonly ownMacs: Set<string>
   readonly livenessConfig: LivenessConfig | undefined
   readonly leaving: boolean
-  /** Interfaces that are switched off or have no carrier. */
+  /** Interfaces that are administratively down or have no carrier. */
   readonly down: readonly NetworkInterface[]
   readonly present: readonly string[]
   readonly masters: ReadonlyMap<string, string>
   readonly answering: ReadonlyMap<string, ActiveInterface>
-  /** The MACs of these interfaces, in the order of `macsOf`. */
+  /** The MACs of the answering interfaces, in the order of `macsOf`. */
   readonly macs: readonly string[]
   readonly scannedMs: number
   readonly totals: FrameTotals

@@ -5,8 +5,7 @@ import { bitsOf, type Prefix, prefixAround } from "../../protocols/prefix.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 
 /**
- * The subnets of these interfaces. Link-local ones are left out, since every link has them. So are single addresses
- * (/32, /128).
+ * Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128).
  */
 export function subnetsOf(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): MetaSubnets {
   return { list: [...links].flatMap(subnetsOfLink), complete: true }

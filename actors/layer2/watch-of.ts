@@ -4,7 +4,7 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
 import { includesInterface } from "./answers.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
 
-/** Returns what the watch of one interface has to know about an address, or undefined if it ignores the address. */
+/** Converts a table entry for the watch of one interface. Returns undefined if the watch ignores the address. */
 export function watchedOn(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
   livenessConfig: LivenessConfig,

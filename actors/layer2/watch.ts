@@ -11,7 +11,7 @@ import type {
   MonitoredNodes,
   SegmentHost,
 } from "../../cluster/liveness/state.ts"
-import { decodeHeartbeat, encodeHeartbeat } from "../../protocols/heartbeat/frame.ts"
+import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
@@ -41,6 +41,7 @@ export type WatchOutput =
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: AnswerOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
+/** The counters and the state of one watch. */
 export interface WatchCounted {
   readonly kind: "liveness-counted"
   readonly name: string
@@ -53,13 +54,14 @@ export interface WatchCounted {
   readonly dropped: ReadonlyMap<string, number>
 }
 
-/** Replaces the previous message for this interface. */
+/** The nodes that are monitored on one interface. It replaces the previous report. */
 export interface InterfaceNodesReport {
   readonly kind: "interface-nodes"
   readonly name: string
   readonly nodes: MonitoredNodes
 }
 
+/** The desired state of a watch. `generation` is repeated in the reply. */
 export interface WatchDesired {
   readonly kind: "desired"
   readonly generation: number
@@ -94,7 +96,7 @@ class Watch implements SegmentHost {
   #current: WatchDesired | undefined
   #sockets: WatchSockets | undefined
   #timer: { readonly dueMs: number; readonly cancel: Cancel } | undefined
-  /** Open port probes. They need turns of Node's event loop. */
+  /** Open port probes. Node's event loop has to run while there are any. */
   #connections = 0
   readonly #events: LivenessEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
@@ -123,7 +125,7 @@ class Watch implements SegmentHost {
     this.#schedule()
   }
 
-  /** Sends what has accumulated: first the change itself, then announcements, then log lines and Events. */
+  /** Sends the pending output in order of urgency: overrides, announcements, then log lines and Events. */
   flush(): void {
     this.#isFlushQueued = false
     const hasNews = this.#hasAnsweringChanged || this.#events.length + this.#announcements.burst.length > 0
@@ -169,9 +171,9 @@ class Watch implements SegmentHost {
     return this.#context.environment.clock.monotonicMs()
   }
 
-  send(message: Heartbeat, mac: string | undefined): void {
+  send(messages: readonly Heartbeat[], mac: string | undefined): void {
     const { keys } = this.#config.resources
-    if (keys.length > 0) this.#sockets?.sendHeartbeat(encodeHeartbeat(message, mac, keys))
+    if (keys.length > 0) this.#sockets?.sendHeartbeat(encodeHeartbeats(messages, mac, keys))
   }
 
   probePort({ name, address, port }: SegmentMember): void {
@@ -236,6 +238,12 @@ class Watch implements SegmentHost {
     this.#flushSoon()
   }
 
+  countDrop(reason: string): void {
+    this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
+    // Another cluster on the same segment sends unauthenticated heartbeats all the time.
+    this.#countWithin(reason === "unauthenticated-heartbeat" ? countIntervalMs : countSoonMs)
+  }
+
   #openSockets(on: WatchDesired): void {
     const { environment, log } = this.#context
     this.#sockets?.close()
@@ -243,7 +251,7 @@ class Watch implements SegmentHost {
       onClaim: (claim) => this.#supervised(() => this.#onClaim(claim)),
       onHeartbeat: (frame) => this.#supervised(() => this.#onHeartbeat(frame)),
       onBatchEnd: () => this.#schedule(),
-      onDrop: (reason) => this.#countDrop(reason),
+      onDrop: (reason) => this.countDrop(reason),
     })
   }
 
@@ -254,15 +262,9 @@ class Watch implements SegmentHost {
 
   #onHeartbeat(frame: Uint8Array): void {
     const { keys } = this.#config.resources
-    const decoded = decodeHeartbeat(frame, keys)
-    if (decoded.ok) this.#segment.onHeartbeat(decoded.value)
-    else if (decoded.error !== "foreign" && keys.length > 0) this.#countDrop(`${decoded.error}-heartbeat`)
-  }
-
-  #countDrop(reason: string): void {
-    this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
-    // Another cluster on the same segment sends unauthenticated heartbeats all the time.
-    this.#countWithin(reason === "unauthenticated-heartbeat" ? countIntervalMs : countSoonMs)
+    const decoded = decodeHeartbeats(frame, keys)
+    if (decoded.ok) for (const message of decoded.value) this.#segment.onHeartbeat(message)
+    else if (decoded.error !== "foreign" && keys.length > 0) this.countDrop(`${decoded.error}-heartbeat`)
   }
 
   #schedule(): void {

@@ -15,7 +15,7 @@ interface Dispute {
   defences: number
 }
 
-/** A member's claim may be explained by news, such as a drain, that reaches this node a moment later. */
+/** A member's claim may be explained by an update, such as a drain, that reaches this node a moment later. */
 const graceMs = 150
 /** Two members that both defend an address do so at most this often, and stop after `maxDefences`. */
 const minDefenceIntervalMs = 500
@@ -130,7 +130,7 @@ export class Conflicts {
     counts.contests++
     if (defended) {
       dispute.defendedMs = nowMs
-      host.announce(ip, "burst")
+      this.#ownership.reclaim(ip)
     }
     if (nowMs - dispute.reportedMs < defendIntervalMs) return
     dispute.reportedMs = nowMs

@@ -1,10 +1,9 @@
-import { RateWindow } from "../../common/rate-window.ts"
 import type { Heartbeat, Suspect } from "../../protocols/heartbeat/message.ts"
 import { deadlineMs, type Evidence, judgeSilence, retryIntervalMs } from "./judge.ts"
+import { Outbox } from "./outbox.ts"
 import { Peer, type Suspicion } from "./peer.ts"
 import {
   heartbeatIntervalMs,
-  maxFramesPerSecond,
   maxTimerLagMs,
   minMissedPings,
   minTimeoutMs,
@@ -41,10 +40,6 @@ export interface DetectorOptions {
 /** Older acks prove nothing, and older requests for a confirmation are dropped. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
-/** Acks, and the pings that a fail-over waits for, are never postponed. This limit only stops a flood of replayed pings. */
-const floodLimit = 2000
-/** Address queries leave room for retries. */
-const queryLimit = maxFramesPerSecond - minMissedPings
 
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class Detector {
@@ -54,13 +49,17 @@ export class Detector {
   readonly #context: SegmentContext
   readonly #listener: DetectorListener
   readonly #options: DetectorOptions
-  readonly #sent = new RateWindow()
+  readonly #outbox: Outbox
+  /** Peers to ping, oldest first, when the outbox has a frame to spare. */
+  readonly #deferred = new Set<Peer>()
   /** Peers with an unanswered ping that are not down yet. */
   readonly #suspects = new Set<Peer>()
   /** Peers that have been seen and are not down, by name, starting after this node. */
   #ring: Peer[] = []
   /** The peers that this node monitors. */
   #subjects: readonly Peer[] = []
+  /** The peers that monitor this node. */
+  #monitors: readonly Peer[] = []
   #nextRoundMs = Infinity
   #nextHelloMs = 0
   #helloIntervalMs = heartbeatIntervalMs
@@ -69,11 +68,13 @@ export class Detector {
     this.#context = context
     this.#listener = listener
     this.#options = options
+    this.#outbox = new Outbox(context.host)
   }
 
   get dueMs(): number {
-    if (!this.#context.config.liveness) return Infinity
-    let dueMs = this.#ring.length === 0 ? this.#nextHelloMs : this.#nextRoundMs
+    if (!this.#context.config.liveness) return this.#outbox.dueMs
+    let dueMs = Math.min(this.#outbox.dueMs, this.#ring.length === 0 ? this.#nextHelloMs : this.#nextRoundMs)
+    if (this.#deferred.size > 0) dueMs = Math.min(dueMs, this.#outbox.spareMs)
     for (const { suspicion } of this.#suspects) dueMs = Math.min(dueMs, suspicion?.dueMs ?? Infinity)
     return dueMs
   }
@@ -88,9 +89,11 @@ export class Detector {
     return this.#subjects.filter((peer) => peer.isResponsive).map(({ name }) => name)
   }
 
-  /** Returns true if heartbeats work on this segment and the member's are not known to be filtered. */
+  /** Returns true if heartbeats work on this segment, and the member either answers them or sends nothing at all. */
   covers(name: string): boolean {
-    return this.peers.get(name)?.isFiltered !== true && this.responsive.length > 0
+    const peer = this.peers.get(name)
+    const cannotReceive = peer?.cause !== undefined && this.#context.host.nowMs() - peer.lastSeenMs < maxAgeMs
+    return peer?.isFiltered !== true && !cannotReceive && this.responsive.length > 0
   }
 
   /** Applies a change of the members or of the configuration. */
@@ -99,12 +102,13 @@ export class Detector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // Nothing would show that an unwatched peer is gone. If it is still there, its next hello brings it back.
+      // This node would not notice that an unmonitored peer is gone. If the peer is alive, its next hello adds it again.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
         this.peers.delete(peer.name)
         this.#suspects.delete(peer)
+        this.#deferred.delete(peer)
       } else if (hasChanged) {
         // A firewall that has split gossip may also refuse connections.
         this.#retestPort(peer)
@@ -116,12 +120,17 @@ export class Detector {
     this.#updateSubjects()
   }
 
-  /** Pings a member now, unless a ping is under way. A node that is alone on its segment does not search for members. */
-  probe(name: string): void {
+  /**
+   * Pings a member, unless a ping is under way. A node that is alone on its segment does not search for members.
+   * With `deferred`, the ping waits for a spare frame.
+   */
+  probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#peer(name) : this.peers.get(name)
     if (peer === undefined) return
     const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minTimeoutMs : heartbeatIntervalMs
-    if (this.#context.host.nowMs() - peer.pingedMs >= pauseMs) this.#ping(peer, maxFramesPerSecond)
+    if (this.#context.host.nowMs() - peer.pingedMs < pauseMs) return
+    if (when === "now") this.#ping(peer)
+    else this.#defer(peer)
   }
 
   /** Discards unconfirmed evidence, after this node was paused or cut off itself. */
@@ -132,9 +141,10 @@ export class Detector {
 
   tick(): void {
     const { config, host, counts } = this.#context
-    if (!config.liveness) return
     const nowMs = host.nowMs()
     const lateMs = nowMs - this.dueMs
+    this.#outbox.flush()
+    if (!config.liveness) return
     if (lateMs > maxTimerLagMs && this.#ring.length > 0) {
       counts.pauses++
       host.report({ kind: "paused", lateMs })
@@ -145,6 +155,7 @@ export class Detector {
     for (const peer of this.#suspects) {
       if (peer.suspicion !== undefined && nowMs >= peer.suspicion.dueMs) this.#investigate(peer, peer.suspicion, nowMs)
     }
+    this.#pingDeferred()
   }
 
   /** Handles an authenticated heartbeat. Only an ack is known to be fresh; other messages merely prompt a ping. */
@@ -160,10 +171,8 @@ export class Detector {
     if (isNew || peer.failure !== undefined || (peer.suspicion?.pings ?? 0) > 1) peer.mac = message.mac
     if (isNew) this.#onChange(peer)
     if (peer.cause !== undefined) this.probe(peer.name)
-    else if (message.kind === "hello") {
-      // A node that has just started learns from this ping which peers it has to monitor.
-      if (!this.#subjects.includes(peer) && this.#ring.slice(-monitorCount).includes(peer)) this.probe(peer.name)
-    } else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
+    else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
+    else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
     // If all subjects have failed at once, a monitor has to confirm it.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
@@ -177,15 +186,17 @@ export class Detector {
 
   #round(nowMs: number): void {
     this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
-    for (const peer of this.#subjects) this.#ping(peer, floodLimit)
+    for (const peer of this.#subjects) this.#ping(peer)
+    // A monitor that has just started learns from this ping that it has to monitor this node.
+    for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.queriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorCount))
-      if (peer.suspicion === undefined && peer.failure === undefined) this.#ping(peer, queryLimit)
+      if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
   /** Hellos back off until all nodes of a segment together send at most ten a second. */
   #hello(nowMs: number): void {
-    if (this.#sent.tryAdd(nowMs, maxFramesPerSecond)) this.#send("hello", undefined, {})
+    this.#send("hello", undefined, {})
     const hasFailures = this.#ring.length < this.peers.size
     const maxMs = this.peers.size === 0 ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
     this.#helloIntervalMs = Math.min(maxMs, 2 * this.#helloIntervalMs)
@@ -197,17 +208,32 @@ export class Detector {
     this.#nextHelloMs = Math.min(this.#nextHelloMs, this.#context.host.nowMs())
   }
 
-  #ping(peer: Peer, limit: number): void {
+  #defer(peer: Peer): void {
+    this.#deferred.add(peer)
+    this.#pingDeferred()
+  }
+
+  /** Retries go first, so that the search for many peers after a start delays no verdict. */
+  #pingDeferred(): void {
+    while (this.#deferred.size > 0 && this.#context.host.nowMs() >= this.#outbox.spareMs) {
+      const [oldest] = this.#deferred
+      const peer = this.#suspects.values().find((suspect) => this.#deferred.has(suspect)) ?? oldest
+      if (peer !== undefined) this.#ping(peer)
+    }
+  }
+
+  #ping(peer: Peer): void {
     const { host, counts, members } = this.#context
     const nowMs = host.nowMs()
     if (peer.failure === undefined && (peer.suspicion?.pings ?? 0) === 0) {
       peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs + this.#timeoutMs(peer) }
       this.#suspects.add(peer)
     }
-    if (!this.#sent.tryAdd(nowMs, limit)) return
+    this.#deferred.delete(peer)
     const pings = peer.suspicion === undefined ? 0 : ++peer.suspicion.pings
     const isOverdue = peer.suspicion !== undefined && nowMs - peer.suspicion.sinceMs >= this.#timeoutMs(peer)
     peer.pingedMs = nowMs
+    peer.unansweredPings++
     counts.probesSent++
     if (isOverdue) counts.probesMissed++
     const suspects: Suspect[] = []
@@ -224,7 +250,7 @@ export class Detector {
 
   #acknowledge(ping: Heartbeat, sender: Peer | undefined): void {
     const nowMs = this.#context.host.nowMs()
-    if (nowMs < this.mutedUntilMs || !this.#sent.tryAdd(nowMs, floodLimit)) return
+    if (nowMs < this.mutedUntilMs) return
     const suspects: Suspect[] = []
     for (const { name } of ping.suspects) {
       const peer = this.#peer(name)
@@ -232,8 +258,9 @@ export class Detector {
       // The first request may be about a ping that is still under way.
       const isRepeated = nowMs - peer.queriedMs < 2 * heartbeatIntervalMs
       peer.queriedMs = nowMs
-      if (peer.cause !== undefined) suspects.push({ name, cause: peer.cause })
-      else if (isRepeated && !this.#subjects.includes(peer)) this.probe(name)
+      if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
+      else if (peer.cause !== undefined) suspects.push({ name, cause: peer.cause })
+      else if (isRepeated && !this.#subjects.includes(peer)) this.probe(name, "deferred")
     }
     const { from: to, session, sentMs } = ping
     const downCount = sender?.downCount ?? 0
@@ -249,10 +276,12 @@ export class Detector {
     peer.addRoundTrip(nowMs - ack.sentMs)
     peer.mac = ack.mac
     peer.ackedMs = ack.sentMs
+    peer.unansweredPings = 0
     peer.suspicion = undefined
     peer.failure = undefined
     peer.isFiltered = false
     this.#suspects.delete(peer)
+    this.#deferred.delete(peer)
     if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
     else {
       // The outage may have been this node's own, or the whole switch's.
@@ -277,23 +306,28 @@ export class Detector {
     this.probe(peer.name)
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
-    if (this.#subjects.includes(peer)) this.#ping(monitor, maxFramesPerSecond)
+    if (this.#subjects.includes(peer)) this.#ping(monitor)
     // Later candidates get their confirmation from their own subjects, which spares the monitors.
     else if (this.#listener.isNextAfter(peer.name))
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorCount)
   }
 
   #confirm(by: string, suspects: readonly Suspect[], nowMs: number): void {
-    for (const { name, cause } of suspects) {
+    for (const { name, cause, isConfirmed = false } of suspects) {
       const suspicion = this.peers.get(name)?.suspicion
-      if (suspicion === undefined || cause === undefined) continue
-      suspicion.confirmation = { by, cause }
+      if (suspicion === undefined || cause === undefined || suspicion.confirmation?.isConfirmed === true) continue
+      suspicion.confirmation = { by, cause, isConfirmed }
       if (suspicion.pings > 1) suspicion.dueMs = nowMs
     }
   }
 
   /** Retries, judges the evidence, and declares the peer down once the verdict is confirmed. */
   #investigate(peer: Peer, suspicion: Suspicion, nowMs: number): void {
+    if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
+      // This node's own link has come back, so the silence proves nothing. The peer may even have replaced this node.
+      this.#resetSuspicions()
+      return this.#listener.onRejoin()
+    }
     const isSubject = this.#subjects.includes(peer)
     const evidence: Evidence = {
       missedPings: suspicion.pings,
@@ -305,20 +339,18 @@ export class Detector {
     const verdict = suspicion.cause === undefined ? judgeSilence(evidence) : undefined
     if (verdict !== undefined) {
       suspicion.cause = verdict
-      if (isSubject && this.#sent.tryAdd(nowMs, floodLimit))
-        this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
+      if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
     }
-    // A node that cannot test the peer's port relies on a monitor that can.
-    const canAdopt = !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
+    // A node that cannot test the peer's port relies on the monitors. One alone may have lost all its port probes.
+    const isConfirmed = suspicion.confirmation?.isConfirmed === true
+    const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
     const confirmation = cause && this.#confirmationOf(peer, suspicion, evidence)
     if (cause !== undefined && confirmation !== undefined) {
       const missed = `${evidence.missedPings} heartbeats were not answered in ${Math.round(evidence.silentMs)} ms`
       peer.failure = { cause, reasons: [missed, confirmation] }
       peer.downCount = (peer.downCount % 255) + 1
-      // If the first link test failed, the peer may have replaced this node before it failed itself.
-      if ((suspicion.linkTestMs ?? 0) > suspicion.sinceMs + 2 * pauseToleranceMs) this.#listener.onRejoin()
       this.#endSuspicion(peer)
       this.#publishNodes()
       return this.#onChange(peer)
@@ -330,13 +362,13 @@ export class Detector {
     const isRecent = evidence.silentMs < deadlineMs(evidence) + pauseToleranceMs
     suspicion.dueMs = nowMs + (isRecent ? retryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
-    if (isRetry) this.#ping(peer, isSubject || monitor !== undefined ? floodLimit : maxFramesPerSecond)
-    else if (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4) this.#ping(peer, queryLimit)
-    if (isRetry && monitor !== undefined && suspicion.confirmation === undefined) this.#ping(monitor, floodLimit)
+    if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
+    else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
+    if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
   }
 
-  /** Returns what shows that the fault is the peer's and not this node's, or undefined if nothing does. */
-  #confirmationOf(peer: Peer, suspicion: Suspicion, { silentMs }: Evidence): string | undefined {
+  /** Returns the evidence that the peer has failed and not this node, or undefined if there is none. */
+  #confirmationOf(peer: Peer, suspicion: Suspicion, { silentMs, timeoutMs }: Evidence): string | undefined {
     const { host, members } = this.#context
     const { cause, confirmation, linkTestMs } = suspicion
     if (confirmation !== undefined) return `${confirmation.by} cannot reach it either`
@@ -346,7 +378,8 @@ export class Detector {
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= pauseToleranceMs)) return undefined
     // A node that cannot receive must not attract traffic.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs) return "other hosts answer on this segment"
-    if (linkTestMs === undefined || host.nowMs() - linkTestMs >= Math.max(pauseToleranceMs, silentMs / 8)) {
+    if (linkTestMs === undefined || host.nowMs() - linkTestMs >= Math.max(pauseToleranceMs, timeoutMs, silentMs / 8)) {
+      suspicion.hasLinkTestFailed = linkTestMs !== undefined
       suspicion.linkTestMs = host.nowMs()
       host.testLink(member.address)
     }
@@ -399,6 +432,7 @@ export class Detector {
 
   #updateSubjects(): void {
     this.#subjects = this.#ring.slice(0, monitorCount)
+    this.#monitors = this.#ring.slice(-monitorCount)
     if (this.#ring.length === 0) this.#nextRoundMs = Infinity
     else if (this.#nextRoundMs === Infinity) this.#nextRoundMs = this.#context.host.nowMs()
     this.#publishNodes()
@@ -413,9 +447,11 @@ export class Detector {
     const { config, host } = this.#context
     const { to = "", session = this.#options.session, sentMs = host.nowMs(), downCount = 0, sample } = fields
     const { suspects = [], addresses = [] } = fields
-    host.send(
+    const isRegular = to === "" || (kind === "ack" ? this.#monitors : this.#subjects).some(({ name }) => name === to)
+    this.#outbox.send(
       { kind, from: config.self, mac: config.mac, to, session, sentMs, downCount, suspects, addresses, sample },
       mac,
+      isRegular ? "high" : "normal",
     )
   }
 }

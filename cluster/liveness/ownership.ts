@@ -2,7 +2,7 @@ import { type AddressState, type Heartbeat, maxAddresses, precedences } from "..
 import type { Ip } from "../../protocols/ip.ts"
 import type { Detector } from "./detector.ts"
 import type { Failure, Peer } from "./peer.ts"
-import { defendIntervalMs, gossipDelayMs, handOverTimeoutMs } from "./settings.ts"
+import { defendIntervalMs, gossipDelayMs, handOverTimeoutMs, minMissedPings } from "./settings.ts"
 import type { AnswerOverrides, SegmentContext, RankedAddress } from "./state.ts"
 
 /** State of an address that this node answers for or is entitled to. A plain standby address has none. */
@@ -34,6 +34,8 @@ interface HandOver {
 const overlapMs = 50
 /** An announcement that began less than this time ago will still be repeated. */
 const burstMs = 3000
+/** Delay of the second announcement when an address is reclaimed. */
+const repeatMs = 200
 
 const isActive = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
 
@@ -42,12 +44,14 @@ export class Ownership {
   readonly table = new Map<Ip, RankedAddress>()
   /** Addresses to compare with each peer. */
   readonly queries = new Map<string, Set<Ip>>()
-  /** When the next hand-over ends. */
+  /** When the next hand-over ends or the next announcement is repeated. */
   dueMs = Infinity
   readonly #context: SegmentContext
   readonly #detector: Detector
   readonly #entries = new Map<Ip, Entry>()
   readonly #deviations = { taken: new Set<Ip>(), yielded: new Set<Ip>(), handingOver: new Set<Ip>() }
+  /** When each reclaimed address is announced for the second time. */
+  readonly #repeats = new Map<Ip, number>()
   /** Peers whose failure or recovery changes what this node answers for. */
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
@@ -150,7 +154,7 @@ export class Ownership {
   /** Answers a peer's queries. If the peer has released an address, this node announces it last. */
   ackPayload({ from, addresses }: Heartbeat): readonly AddressState[] {
     return addresses.map(({ ip, precedence }) => {
-      if (precedence === "released") this.reannounce(ip, burstMs)
+      if (precedence === "released") this.reannounce(ip)
       else if (precedence !== "none" && this.#precedence(ip, from) !== "first" && this.isAnnounced(ip))
         this.query(from, ip)
       return { ip, precedence: this.#precedence(ip, from) }
@@ -187,13 +191,30 @@ export class Ownership {
     this.dueMs = Math.min(this.dueMs, entry.endMs)
   }
 
-  /** Announces an address of this node again, unless the last announcement began within `minAgeMs`. */
-  reannounce(ip: Ip, minAgeMs: number): void {
+  /** Starts a new burst for an address of this node and returns true, unless one began within `minAgeMs`. */
+  reannounce(ip: Ip, minAgeMs = burstMs): boolean {
     const { host } = this.#context
     const entry = this.#entries.get(ip)
-    if (!isActive(entry) || host.nowMs() - entry.announcedMs < minAgeMs) return
+    if (!isActive(entry) || host.nowMs() - entry.announcedMs < minAgeMs) return false
     entry.announcedMs = host.nowMs()
     host.announce(ip, "burst")
+    return true
+  }
+
+  /**
+   * Announces an address that clients may have learned from another node: now, and again soon in case that frame is lost.
+   * A running burst keeps its schedule, so that the clients also get every announcement that gossip alone would send.
+   */
+  reclaim(ip: Ip): void {
+    const { host } = this.#context
+    if (!this.reannounce(ip)) host.announce(ip, "once")
+    this.#repeats.set(ip, host.nowMs() + repeatMs)
+    this.dueMs = Math.min(this.dueMs, host.nowMs() + repeatMs)
+  }
+
+  /** Reclaims all addresses after this node was isolated or declared down. Each monitor may report the same outage. */
+  onRejoin(): void {
+    for (const ip of this.announced()) if (this.#context.host.isOnLink(ip) && !this.#repeats.has(ip)) this.reclaim(ip)
   }
 
   /** Stops or resumes answering for an address that a host outside the cluster claims. */
@@ -208,6 +229,10 @@ export class Ownership {
     const nowMs = host.nowMs()
     if (nowMs < this.dueMs) return
     this.dueMs = Infinity
+    for (const [ip, dueMs] of this.#repeats) {
+      if (nowMs < dueMs) this.dueMs = Math.min(this.dueMs, dueMs)
+      else if (this.#repeats.delete(ip) && this.isAnnounced(ip)) host.announce(ip, "once")
+    }
     for (const ip of this.#deviations.handingOver) {
       const entry = this.#entries.get(ip)
       if (entry?.state !== "handing-over") continue
@@ -232,9 +257,9 @@ export class Ownership {
       peer?.mac !== undefined || (elsewhere?.includes(name) !== true && this.#context.host.isOnLink(ip))
     if (!this.#dependencies.has(name)) {
       this.#dependencies.add(name)
-      if (isExpected && !this.#previousDependencies.has(name)) this.#detector.probe(name)
+      if (isExpected && !this.#previousDependencies.has(name)) this.#detector.probe(name, "deferred")
     }
-    if (isExpected && peer === undefined) this.#detector.probe(name)
+    if (isExpected && peer === undefined) this.#detector.probe(name, "deferred")
     return isExpected && peer?.isFiltered === false ? peer.failure : undefined
   }
 
@@ -262,9 +287,9 @@ export class Ownership {
     firstIndex = ahead.indexOf(from ?? "") + 1,
   ): void {
     const { host, members, counts } = this.#context
-    const holder = ahead.find(
-      (name, i) => i >= firstIndex && members.get(name)?.state === "dead" && this.#isReachable(name),
-    )
+    const isPresent = (name: string) =>
+      this.#isReachable(name) && (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedPings
+    const holder = ahead.find((name, i) => i >= firstIndex && members.get(name)?.state === "dead" && isPresent(name))
     if (holder !== undefined) {
       this.#set(ip, { state: "yielded", holder, sinceMs: host.nowMs() })
       this.query(holder, ip)

@@ -1,7 +1,7 @@
 import type { Cause } from "../../protocols/heartbeat/message.ts"
 import { minTimeoutMs } from "./settings.ts"
 
-/** Lasts from a ping until the next ack. */
+/** The evidence against a peer, from an unanswered ping until the next ack or the verdict. */
 export interface Suspicion {
   readonly sinceMs: number
   pings: number
@@ -12,10 +12,12 @@ export interface Suspicion {
   cause?: Cause
   /** When this node last tested its own link, for lack of a confirmation. */
   linkTestMs?: number
+  /** Whether an earlier link test got no reply. */
+  hasLinkTestFailed?: boolean
   /** The monitors that have sent an alert, and can be asked for a confirmation. */
   monitors?: readonly Peer[]
-  /** The verdict of another node that this node can reach. */
-  confirmation?: { readonly by: string; readonly cause: Cause }
+  /** The verdict of another node that this node can reach. `isConfirmed`: that node has a confirmation itself. */
+  confirmation?: { readonly by: string; readonly cause: Cause; readonly isConfirmed: boolean }
 }
 
 /** Why a peer is down on a segment. */
@@ -33,9 +35,14 @@ export class Peer {
   mac: string | undefined
   /** When any heartbeat of the peer last arrived. This shows that they are not filtered, but not that it is alive. */
   lastSeenMs = -Infinity
+  /** When its last hello arrived. */
+  helloMs = -Infinity
+  /** When this node last pinged it. */
   pingedMs = -Infinity
   /** Send time of the newest ping that the peer has acknowledged. */
   ackedMs = -Infinity
+  /** Pings since the last ack. Unlike a suspicion, this count survives an outage of this node. */
+  unansweredPings = 0
   /** When another node last asked this one to confirm the peer's failure. */
   queriedMs = -Infinity
   suspicion: Suspicion | undefined

@@ -49,6 +49,7 @@ export class Segment {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
+  /** The addresses for which this node deviates from the election. Each call copies the sets. */
   get answering(): AnswerOverrides {
     return this.#ownership.answering
   }
@@ -92,7 +93,7 @@ export class Segment {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      // Where heartbeats cannot tell who has announced what, announce after a membership change, as MetalLB does.
+      // A member that heartbeats do not cover may have announced these addresses. Announce them again, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
@@ -104,13 +105,14 @@ export class Segment {
     this.#detector.receive(message)
   }
 
-  /** Handles a claim. The host filters out those of this node's other interfaces. */
+  /** Handles an ARP or NDP claim. The host has filtered out those of this node's other interfaces. */
   onClaim(claim: AddressClaim): void {
     if (claim.mac === this.#context.config.mac) return
     this.#reachability.onClaim(claim.ip)
     this.#conflicts.onClaim(claim)
   }
 
+  /** Handles the result of `SegmentHost.probePort`. A timeout is not reported. */
   onPortProbe(name: string, result: "accepts" | "refused"): void {
     this.#detector.onPortProbe(name, result)
   }
@@ -145,7 +147,7 @@ export class Segment {
         this.#ownership.onPeerChange(peer)
         this.#reachability.forget(peer.name)
       },
-      onRejoin: () => this.#reannounce(),
+      onRejoin: () => this.#ownership.onRejoin(),
     }
   }
 }

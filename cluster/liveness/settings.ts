@@ -2,8 +2,9 @@
 export const monitorCount = 3
 /** Time between two pings from a monitor. Three pings and three acks per interval make 48 frames a second. */
 export const heartbeatIntervalMs = 125
-/** Frames that are not urgent are postponed once a node has sent this many frames on a segment within a second. */
-export const maxFramesPerSecond = 64
+/** Rate and size of the token bucket for heartbeat frames. Their sum is the most that a node sends in any second. */
+export const framesPerSecond = 57
+export const burstFrames = 12
 /** Lower bound of the ack timeout, which follows the measured round trip. */
 export const minTimeoutMs = 15
 /** Number of unanswered pings that any timeout verdict requires. */

@@ -15,6 +15,7 @@ export interface SegmentConfig {
   readonly conflictPolicy: "defend" | "cease"
 }
 
+/** Another speaker, as gossip knows it. */
 export interface SegmentMember {
   readonly name: string
   /** Address and port of its gossip listener. */
@@ -49,8 +50,10 @@ export interface AddressClaim {
 /** The clock and the effects of a `Segment`. No method may call back into the segment before it returns. */
 export interface SegmentHost {
   nowMs(): number
-  /** Sends a heartbeat to `mac`, or broadcasts it. */
-  send(message: Heartbeat, mac: string | undefined): void
+  /** Sends one frame with these messages to `mac`, or broadcasts it. */
+  send(messages: readonly Heartbeat[], mac: string | undefined): void
+  /** Counts a message that was not sent. */
+  countDrop(reason: "heartbeat-queue-full"): void
   /** Opens a TCP connection to the member's gossip port. The result goes to `Segment.onPortProbe`. */
   probePort(member: SegmentMember): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all. `limited`: try again later. */
@@ -87,6 +90,7 @@ export interface AnswerOverrides {
   readonly handingOver?: ReadonlySet<Ip>
 }
 
+/** Counters for the metrics. */
 export interface LivenessCounts {
   readonly takeovers: Readonly<Partial<Record<Cause, number>>>
   /** Addresses given up to a better candidate. */

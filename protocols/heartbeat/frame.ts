@@ -1,27 +1,34 @@
 import { createHmac, createSecretKey, type KeyObject, timingSafeEqual } from "node:crypto"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { etherTypes, headerLength } from "../ethernet/frame.ts"
 import { formatMac } from "../ethernet/mac.ts"
-import { ipFromBytes, ipToBytes } from "../ip.ts"
+import { familyOf, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { type AddressState, causes, type Heartbeat, kinds, precedences, type Suspect } from "./message.ts"
 
 /*
  * After the Ethernet header, in network byte order:
  *
- *   0  "Trh" and the version   4  length up to the tags (2)   6  number of tags   7  kind   8  downCount
- *   9  mac (6)                15  session (4)                19  sentMs (IEEE 754, 8)
- *  27  fields: type, code, length (one byte each), value. Unknown types are skipped.
+ *   0  "Trh" and the version   4  length up to the tags (2)   6  number of tags   7  the sender's MAC (6)
+ *  13  fields: type, code, length (one byte each), value. Unknown types are skipped.
  *      tags: for each key, the first 16 bytes of the HMAC-SHA-256 of all of the above.
+ *
+ * The field `from` comes first. Each field `message` starts a message, to which the following fields belong. Its code is
+ * the kind, and its value is downCount, session (4) and sentMs (IEEE 754, 8).
  */
 const magic = 0x54726801
-const fixedBytes = 27
-const fields = { from: 1, to: 2, suspect: 3, address: 4, sample: 5 } as const
+const fixedBytes = 13
+const fields = { from: 1, to: 2, suspect: 3, address: 4, sample: 5, message: 6, confirmedSuspect: 7 } as const
+const fieldHeaderBytes = 3
+const messageBytes = 13
 const tagBytes = 16
 const maxTags = 5
 /** Suspects that do not fit are left out. Overlay networks have an MTU below 1,500 bytes. */
 const maxBodyBytes = 1280 - maxTags * tagBytes
 const noCause = 255
 const scratch = Buffer.alloc(headerLength + maxBodyBytes + maxTags * tagBytes)
+const scratchBody = scratch.subarray(headerLength)
+const scratchMessage = Buffer.alloc(messageBytes)
 
 /** Why a frame is not a valid heartbeat. `foreign` means that another protocol uses the experimental EtherType. */
 export type HeartbeatError = "foreign" | "malformed" | "unauthenticated"
@@ -38,41 +45,69 @@ export const deriveKeys = (gossipKeys: readonly Uint8Array[]): HeartbeatKeys =>
 const tagOf = (key: KeyObject, body: Uint8Array): Buffer =>
   createHmac("sha256", key).update(body).digest().subarray(0, tagBytes)
 
-/**
- * Encodes an Ethernet frame for the MAC `to`, or for broadcast. It carries a tag for each of `keys`, so two nodes
- * understand each other during a key rotation as long as they share one key.
- */
-export function encodeHeartbeat(message: Heartbeat, to: string | undefined, keys: HeartbeatKeys): Uint8Array {
-  const frame = scratch
-  frame.write(`${to ?? "ff:ff:ff:ff:ff:ff"}${message.mac}`.replaceAll(":", ""), "hex")
-  frame.writeUInt16BE(etherTypes.heartbeat, 12)
-  const body = frame.subarray(headerLength)
-  let length = fixedBytes
-  const add = (type: number, code: number, value: Uint8Array) => {
-    if (value.length > 255 || length + 3 + value.length > maxBodyBytes) return
-    body.set([type, code, value.length], length)
-    body.set(value, length + 3)
-    length += 3 + value.length
+const nameFieldBytes = (name: string): number => fieldHeaderBytes + Buffer.byteLength(name)
+const addressFieldBytes = (ip: Ip): number => fieldHeaderBytes + (familyOf(ip) === "ipv4" ? 4 : 16)
+
+/** Returns how many of the first `messages` of one sender fit into a frame. The first one always does. */
+export function countFitting(messages: readonly Heartbeat[]): number {
+  let length = fixedBytes + nameFieldBytes(messages[0]?.from ?? "")
+  for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
+    length += fieldHeaderBytes + messageBytes + nameFieldBytes(to)
+    if (sample !== undefined) length += addressFieldBytes(sample)
+    for (const { ip } of addresses) length += addressFieldBytes(ip)
+    for (const { name } of suspects) length += nameFieldBytes(name)
+    if (length > maxBodyBytes) return Math.max(1, i)
   }
-  add(fields.from, 0, Buffer.from(message.from))
-  add(fields.to, 0, Buffer.from(message.to))
-  if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
-  for (const { ip, precedence } of message.addresses)
-    add(fields.address, precedences.indexOf(precedence), ipToBytes(ip))
-  for (const { name, cause } of message.suspects)
-    add(fields.suspect, cause === undefined ? noCause : causes.indexOf(cause), Buffer.from(name))
+  return messages.length
+}
+
+/**
+ * Encodes messages of one sender, at most `countFitting` of them, as an Ethernet frame for the MAC `to`, or for broadcast.
+ * The frame has a tag for each of `keys`, so two nodes understand each other during a key rotation if they share one key.
+ */
+export function encodeHeartbeats(
+  messages: readonly Heartbeat[],
+  to: string | undefined,
+  keys: HeartbeatKeys,
+): Uint8Array {
+  const { from = "", mac = "" } = messages[0] ?? {}
+  scratch.write(`${to ?? "ff:ff:ff:ff:ff:ff"}${mac}`.replaceAll(":", ""), "hex")
+  scratch.writeUInt16BE(etherTypes.heartbeat, 12)
+  const body = scratchBody
+  let length = fixedBytes
+  const add = (type: number, code: number, value: Uint8Array | string) => {
+    const size = typeof value === "string" ? Buffer.byteLength(value) : value.length
+    if (size > 255 || length + fieldHeaderBytes + size > maxBodyBytes) return
+    body.writeUIntBE((type << 16) | (code << 8) | size, length, fieldHeaderBytes)
+    if (typeof value === "string") body.write(value, length + fieldHeaderBytes)
+    else body.set(value, length + fieldHeaderBytes)
+    length += fieldHeaderBytes + size
+  }
+  add(fields.from, 0, from)
+  for (const message of messages) {
+    scratchMessage.writeUInt8(message.downCount, 0)
+    scratchMessage.writeUInt32BE(message.session, 1)
+    scratchMessage.writeDoubleBE(message.sentMs, 5)
+    add(fields.message, kinds.indexOf(message.kind), scratchMessage)
+    add(fields.to, 0, message.to)
+    if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
+    for (const { ip, precedence } of message.addresses)
+      add(fields.address, precedences.indexOf(precedence), ipToBytes(ip))
+    for (const { name, cause, isConfirmed } of message.suspects) {
+      const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
+      add(type, cause === undefined ? noCause : causes.indexOf(cause), name)
+    }
+  }
   body.writeUInt32BE(magic, 0)
   body.writeUInt16BE(length, 4)
-  body.set([keys.length, kinds.indexOf(message.kind), message.downCount], 6)
-  frame.copy(body, 9, 6, 12)
-  body.writeUInt32BE(message.session, 15)
-  body.writeDoubleBE(message.sentMs, 19)
+  body.writeUInt8(keys.length, 6)
+  scratch.copy(body, 7, 6, 12)
   for (const [i, key] of keys.entries()) body.set(tagOf(key, body.subarray(0, length)), length + i * tagBytes)
-  return Buffer.from(frame.subarray(0, headerLength + length + keys.length * tagBytes))
+  return Buffer.from(scratch.subarray(0, headerLength + length + keys.length * tagBytes))
 }
 
 /** Verifies and decodes an Ethernet frame. No field is parsed before a tag has matched. Never throws. */
-export function decodeHeartbeat(frame: Uint8Array, keys: HeartbeatKeys): Result<Heartbeat, HeartbeatError> {
+export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result<readonly Heartbeat[], HeartbeatError> {
   if (frame.length < headerLength + fixedBytes) return err("foreign")
   const payload = Buffer.from(frame.buffer, frame.byteOffset + headerLength, frame.length - headerLength)
   if (payload.readUInt32BE(0) !== magic) return err("foreign")
@@ -89,30 +124,48 @@ export function decodeHeartbeat(frame: Uint8Array, keys: HeartbeatKeys): Result<
   return err("unauthenticated")
 }
 
-function decodeBody(body: Buffer): Result<Heartbeat, HeartbeatError> {
-  const kind = kinds[body.readUInt8(7)]
-  const sentMs = body.readDoubleBE(19)
-  if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
-  const suspects: Suspect[] = []
-  const addresses: AddressState[] = []
-  let [from, to] = ["", ""]
-  let sample: Heartbeat["sample"]
+type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
+  suspects: Suspect[]
+  addresses: AddressState[]
+}
+
+function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> {
+  const mac = formatMac(body.subarray(7, fixedBytes))
+  const messages: Decoded[] = []
+  let from = ""
   for (let at = fixedBytes; at < body.length; ) {
-    const [type, code, start] = [body[at], body[at + 1] ?? 0, at + 3]
+    const [type, code, start] = [body[at], body[at + 1] ?? 0, at + fieldHeaderBytes]
     at = start + (body[at + 2] ?? 0)
     if (at > body.length) return err("malformed")
+    const message = messages.at(-1)
     if (type === fields.from) from = body.toString("utf8", start, at)
-    else if (type === fields.to) to = body.toString("utf8", start, at)
-    else if (type === fields.sample) sample = ipFromBytes(body.subarray(start, at))
-    else if (type === fields.suspect) {
-      const [name, cause] = [body.toString("utf8", start, at), causes[code]]
-      suspects.push(cause === undefined ? { name } : { name, cause })
+    else if (type === fields.message) {
+      const [kind, sentMs] = [kinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
+      if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
+      const [downCount, session] = [body.readUInt8(start), body.readUInt32BE(start + 1)]
+      messages.push({
+        kind,
+        from,
+        mac,
+        to: "",
+        session,
+        sentMs,
+        downCount,
+        suspects: [],
+        addresses: [],
+        sample: undefined,
+      })
+    } else if (message === undefined) continue
+    else if (type === fields.to) message.to = body.toString("utf8", start, at)
+    else if (type === fields.sample) message.sample = ipFromBytes(body.subarray(start, at))
+    else if (type === fields.suspect || type === fields.confirmedSuspect) {
+      const isConfirmed = type === fields.confirmedSuspect || undefined
+      message.suspects.push(omitUndefined({ name: body.toString("utf8", start, at), cause: causes[code], isConfirmed }))
     } else if (type === fields.address) {
       const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), precedences[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")
-      addresses.push({ ip, precedence })
+      message.addresses.push({ ip, precedence })
     }
   }
-  const [downCount, mac, session] = [body.readUInt8(8), formatMac(body.subarray(9, 15)), body.readUInt32BE(15)]
-  return ok({ kind, from, mac, to, session, sentMs, downCount, suspects, addresses, sample })
+  return ok(messages)
 }

@@ -38,6 +38,8 @@ export interface Suspect {
   readonly name: string
   /** The reason why the node is considered down. Set only in an ack. */
   readonly cause?: Cause
+  /** In an ack: the sender has declared the node down, so its verdict does not rest on its own pings alone. */
+  readonly isConfirmed?: true
 }
 
 /** The sender's role for one Service address. */

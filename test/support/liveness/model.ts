@@ -52,7 +52,7 @@ export class Model {
   readonly random: () => number
   nowMs = 0
   /** Observes every frame that a node sends. */
-  tap: ((from: ModelNode, frame: Heartbeat | NeighbourPacket) => void) | undefined
+  tap: ((from: ModelNode, frame: readonly Heartbeat[] | NeighbourPacket, to: string | undefined) => void) | undefined
   /** Tasks by millisecond. */
   readonly #agenda = new Map<number, (() => void)[]>()
   readonly #clientLoss = new Map<string, () => number>()
@@ -121,7 +121,7 @@ export class Model {
 
   sendNeighbourPacket(from: ModelNode, type: NeighbourPacket["type"], ip: Ip, to?: string): void {
     const { mac } = from
-    this.tap?.(from, { type, ip, mac })
+    this.tap?.(from, { type, ip, mac }, to)
     if (!from.canSend) return
     const action = from.side === 0 ? this.switch.inspect(mac, { type, ip, mac }, this.nowMs) : "forward"
     if (action === "drop") return
@@ -263,11 +263,11 @@ export class ModelNode implements SegmentHost {
     return this.#model.nowMs
   }
 
-  send(message: Heartbeat, mac: string | undefined): void {
-    this.#model.tap?.(this, message)
+  send(messages: readonly Heartbeat[], mac: string | undefined): void {
+    this.#model.tap?.(this, messages, mac)
     if (!this.canSend || this.blocksHeartbeats) return
     this.#model.deliver(this, mac, (segment, node) => {
-      if (!node.blocksHeartbeats) segment.onHeartbeat(message)
+      if (!node.blocksHeartbeats) for (const message of messages) segment.onHeartbeat(message)
     })
   }
 
@@ -322,6 +322,8 @@ export class ModelNode implements SegmentHost {
   }
 
   onNodesChange(): void {}
+
+  countDrop(): void {}
 
   report(event: LivenessEvent): void {
     this.#model.events.push({ ...event, at: this.name, atMs: this.nowMs() })

@@ -47,6 +47,8 @@ const firstFaultMs = 5000
 const settleMs = 7000
 /** Heartbeats may prolong an outage by at most this much. */
 const toleranceMs = 500
+/** The shortest time in which gossip finds a failure. */
+const minGossipMs = 5000
 
 /** Returns 2 to 6 speakers, 1 to 4 addresses and 1 to 3 faults. Faults of different nodes may overlap. */
 export function scenarioOf(seed: number): Scenario {
@@ -92,7 +94,7 @@ export function scenarioOf(seed: number): Scenario {
 function gossipOf(model: Model): () => void {
   const random = randomFrom(model.options.seed + 0x5eed_0000)
   const views = model.nodes.flatMap((peer) => {
-    const [deadMs, aliveMs] = [5000 + 2600 * random(), 200 + 1400 * random()]
+    const [deadMs, aliveMs] = [minGossipMs + 2600 * random(), 200 + 1400 * random()]
     const others = model.nodes.filter((node) => node !== peer)
     return others.map((node) => ({ node, peer, deadMs, aliveMs, lagMs: 400 * random(), wrongForMs: 0 }))
   })
@@ -111,64 +113,121 @@ function gossipOf(model: Model): () => void {
   }
 }
 
-/** Returns true if the node serves the address after a take-over, or is the only one to serve it during a split brain. */
-function isChosenByHeartbeats(model: Model, index: number, ip: Ip): boolean {
-  const node = model.node(index)
-  const hasYielded = model.nodes.some(({ segment }) => segment?.answering.yielded.has(ip))
-  return node.segment?.answering.taken.has(ip) === true || (hasYielded && node.answers(ip))
+/** What one kind of client experiences during one step. Sets of nodes are bit masks of their indexes. */
+interface Sample {
+  readonly isServed: boolean
+  /** The nodes to which the client may send its traffic. */
+  readonly targets: number
+  /** The nodes that answer the clients' requests for the address. */
+  readonly answering: number
+  /** The best candidate whose speaker runs and whose link works, or -1. This depends only on the scenario. */
+  readonly best: number
 }
 
-/** Returns the total outage of each address, for a router with a neighbour cache and for clients that have no entry yet. */
+/** A router with a neighbour cache, and a client that has no entry yet. */
+const clients = ["cached", "uncached"] as const
+
+function sample(model: Model, ip: Ip, client: (typeof clients)[number], best: number): Sample {
+  const answering = model.nodes.reduce((mask, node) => mask | (Number(node.answersClients(ip)) << node.index), 0)
+  const mac = client === "cached" ? model.cache.get(ip) : model.switch.replyFor(ip)
+  if (client === "uncached" && mac === undefined)
+    return { isServed: answering !== 0, targets: answering, answering, best }
+  const target = model.byMac.get(model.switch.destinationOf(ip, mac) ?? "")
+  const targets = target === undefined ? 0 : 1 << target.index
+  return { isServed: target?.reachesClients === true, targets, answering, best }
+}
+
+/** Returns a sample for every step from `firstFaultMs` on, for each address and kind of client. */
 export function runScenario(scenario: Scenario, liveness: boolean) {
   const model = new Model({ ...scenario, liveness })
   const advanceGossip = gossipOf(model)
-  const outages = [...scenario.rankings.keys()].map((ip) => ({ ip, cached: 0, uncached: 0, hasSecondFailure: false }))
+  const series = [...scenario.rankings].flatMap(([ip, ranking]) => {
+    const candidates = ranking.flatMap((index) => model.nodes[index] ?? [])
+    return clients.map((client) => ({ ip, client, candidates, samples: [] as Sample[] }))
+  })
   const endMs = Math.max(...scenario.faults.map(({ atMs, forMs }) => atMs + forMs)) + settleMs
   for (model.run(firstFaultMs); model.nowMs < endMs; model.run(stepMs)) {
-    for (const { kind, node, atMs, forMs } of scenario.faults) {
-      const isStart = model.nowMs === atMs
-      if (isStart)
-        for (const outage of outages) outage.hasSecondFailure ||= isChosenByHeartbeats(model, node, outage.ip)
-      if (isStart || model.nowMs === atMs + forMs) faults[kind](model.node(node), isStart)
-    }
+    for (const { kind, node, atMs, forMs } of scenario.faults)
+      if (model.nowMs === atMs || model.nowMs === atMs + forMs) faults[kind](model.node(node), model.nowMs === atMs)
     advanceGossip()
-    for (const outage of outages) {
-      const { ip } = outage
-      const fromSwitch = model.switch.replyFor(ip)
-      const isResolved =
-        fromSwitch === undefined ? model.nodes.some((node) => node.answersClients(ip)) : model.serves(ip, fromSwitch)
-      if (!isResolved) outage.uncached += stepMs
-      if (!model.serves(ip, model.cache.get(ip))) outage.cached += stepMs
+    for (const { ip, client, candidates, samples } of series) {
+      const best = candidates.find((node) => node.isRunning && !node.isPaused && node.reachesClients)
+      samples.push(sample(model, ip, client, best?.index ?? -1))
     }
   }
-  return { model, outages }
+  return { model, series }
 }
 
 /**
- * Returns the violations of one seed, and the sum of all outages with heartbeats and with gossip alone. Longer outages are
- * listed in `secondFailures` instead if a later fault hit the very node that heartbeats had chosen.
+ * Returns the steps of outage that are due to a second failure, the only case in which heartbeats may do worse:
+ *
+ * 1. Just before a fault, its node was the best working candidate, so a fast fail-over has to send the clients there.
+ * 2. At that moment, because of an earlier fault, gossip alone used another node, instead of this one or besides it.
+ * 3. The fault lasts, and the clients have not been sent to any other node.
+ *
+ * No fail-over can know of a later fault. It avoids this outage only by leaving the clients where gossip leaves them.
  */
-export function comparePair(scenario: Scenario) {
-  const [{ model, outages }, baseline] = [runScenario(scenario, true), runScenario(scenario, false)]
-  const result = { violations: [] as string[], secondFailures: [] as string[], outageMs: 0, baselineMs: 0 }
-  for (const [i, outage] of outages.entries()) {
-    const { ip } = outage
-    for (const client of ["cached", "uncached"] as const) {
-      const baselineMs = baseline.outages[i]?.[client] ?? 0
-      result.outageMs += outage[client]
-      result.baselineMs += baselineMs
-      if (outage[client] > baselineMs + toleranceMs)
-        result[outage.hasSecondFailure ? "secondFailures" : "violations"].push(
-          `${ip}, ${client}: out for ${outage[client]} ms, with gossip alone ${baselineMs} ms`,
-        )
-    }
-    const owner = model.node(scenario.rankings.get(ip)?.find((index) => index < scenario.nodes) ?? 0)
+function secondFailureSteps(
+  { faults: list }: Scenario,
+  ours: readonly Sample[],
+  baseline: readonly Sample[],
+): Sample[] {
+  const steps = new Set<Sample>()
+  for (const { node, atMs, forMs } of list) {
+    const first = (atMs - firstFaultMs) / stepMs
+    const hasOther = (nodes: number) => (nodes & ~(1 << node)) !== 0
+    const before = baseline[first - 1]
+    if (before?.best !== node || !hasOther(before.targets | before.answering)) continue
+    for (const [i, each] of ours.slice(first, first + forMs / stepMs).entries())
+      if (!each.isServed && !hasOther(each.targets) && baseline[first + i]?.isServed === true) steps.add(each)
+  }
+  return [...steps]
+}
+
+export interface Comparison {
+  readonly violations: readonly string[]
+  /** Outages that exceed the tolerance only because of a second failure. */
+  readonly secondFailures: readonly {
+    readonly text: string
+    /** How much longer the outage is than with gossip alone. */
+    readonly excessMs: number
+    /** The part of the second failure's outage during which another speaker worked. */
+    readonly failOverMs: number
+  }[]
+  /** The sum of all outages with heartbeats, and with gossip alone. */
+  readonly outageMs: number
+  readonly baselineMs: number
+}
+
+/** Runs a scenario with heartbeats and with gossip alone. */
+export function comparePair(scenario: Scenario): Comparison {
+  const [{ model, series }, baseline] = [runScenario(scenario, true), runScenario(scenario, false)]
+  const outageOf = (samples: readonly Sample[]) => stepMs * samples.filter(({ isServed }) => !isServed).length
+  const violations: string[] = []
+  const secondFailures: Comparison["secondFailures"][number][] = []
+  const total = { outageMs: 0, baselineMs: 0 }
+  for (const [i, { ip, client, samples }] of series.entries()) {
+    const baselineSamples = baseline.series[i]?.samples ?? []
+    const [outageMs, baselineMs] = [outageOf(samples), outageOf(baselineSamples)]
+    total.outageMs += outageMs
+    total.baselineMs += baselineMs
+    const excessMs = outageMs - baselineMs
+    if (excessMs <= toleranceMs) continue
+    const text = `${ip}, ${client}: out for ${outageMs} ms, with gossip alone ${baselineMs} ms`
+    const steps = secondFailureSteps(scenario, samples, baselineSamples)
+    const failOverMs = outageOf(steps.filter(({ best }) => best >= 0))
+    // Heartbeats have to handle the second failure too, and must not leave it to gossip.
+    if (excessMs - outageOf(steps) > toleranceMs || failOverMs >= minGossipMs) violations.push(text)
+    else secondFailures.push({ text, excessMs, failOverMs })
+  }
+  for (const [ip, ranking] of scenario.rankings) {
+    const owner = model.node(ranking.find((index) => index < scenario.nodes) ?? 0)
     const macs = [model.cache.get(ip), model.switch.destinationOf(ip, model.switch.replyFor(ip)) ?? owner.mac]
     if (model.answering(ip).join() !== String(owner.index))
-      result.violations.push(`${ip}: nodes [${model.answering(ip).join()}] answer, the owner is ${owner.index}`)
-    if (macs.some((mac) => mac !== owner.mac)) result.violations.push(`${ip}: a cache does not point to the owner`)
+      violations.push(`${ip}: nodes [${model.answering(ip).join()}] answer, the owner is ${owner.index}`)
+    if (macs.some((mac) => mac !== owner.mac)) violations.push(`${ip}: a cache does not point to the owner`)
   }
-  return result
+  return { violations, secondFailures, ...total }
 }
 
 export function describeScenario({ rankings, faults: list, ...network }: Scenario): string {

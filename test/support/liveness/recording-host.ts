@@ -32,6 +32,7 @@ export class RecordingHost implements SegmentHost {
   receivedMs = () => -Infinity
   testLink(): void {}
   send(): void {}
+  countDrop(): void {}
   probePort(): void {}
   onAnsweringChange(): void {}
   onNodesChange(): void {}

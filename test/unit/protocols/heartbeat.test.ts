@@ -1,5 +1,5 @@
 import test from "ava"
-import { decodeHeartbeat, deriveKeys, encodeHeartbeat } from "../../../protocols/heartbeat/frame.ts"
+import { countFitting, decodeHeartbeats, deriveKeys, encodeHeartbeats } from "../../../protocols/heartbeat/frame.ts"
 import { type Heartbeat, maxAddresses } from "../../../protocols/heartbeat/message.ts"
 import { ip } from "../../support/arp/frames.ts"
 
@@ -13,34 +13,48 @@ const ack: Heartbeat = {
   session: 0xfffffffe,
   sentMs: 1234.5,
   downCount: 3,
-  suspects: [{ name: "charlie", cause: "node-gone" }, { name: "delta" }],
+  suspects: [
+    { name: "charlie", cause: "node-gone" },
+    { name: "delta" },
+    { name: "echo", cause: "process-dead", isConfirmed: true },
+  ],
   addresses: [{ ip: ip("192.0.2.1"), precedence: "first" }],
   sample: ip("2001:db8::1"),
 }
 
 test("a frame is accepted if sender and receiver share any key", (t) => {
   const pass = (from: readonly string[], to: readonly string[]) =>
-    decodeHeartbeat(encodeHeartbeat(ack, undefined, keysOf(...from)), keysOf(...to))
-  t.deepEqual(pass(["old", "new"], ["new"]), { ok: true, value: ack })
-  t.deepEqual(pass(["new"], ["old", "new"]), { ok: true, value: ack })
-  t.deepEqual(pass([], []), { ok: true, value: ack })
+    decodeHeartbeats(encodeHeartbeats([ack], undefined, keysOf(...from)), keysOf(...to))
+  t.deepEqual(pass(["old", "new"], ["new"]), { ok: true, value: [ack] })
+  t.deepEqual(pass(["new"], ["old", "new"]), { ok: true, value: [ack] })
+  t.deepEqual(pass([], []), { ok: true, value: [ack] })
   t.deepEqual(pass(["new"], ["old"]), { ok: false, error: "unauthenticated" })
   t.deepEqual(pass([], ["old"]), { ok: false, error: "unauthenticated" })
 })
 
 test("every flipped bit and every truncation of the payload is rejected", (t) => {
-  const frame = Uint8Array.from(encodeHeartbeat(ack, "02:00:00:00:00:02", keys))
+  const frame = Uint8Array.from(encodeHeartbeats([ack], "02:00:00:00:00:02", keys))
   const damaged = [...frame.entries()].slice(14).flatMap(([at, byte]) => {
     return [frame.subarray(0, at), ...Array.from({ length: 8 }, (_, bit) => frame.with(at, byte ^ (1 << bit)))]
   })
-  t.false(damaged.some((each) => decodeHeartbeat(each, keys).ok))
+  t.false(damaged.some((each) => decodeHeartbeats(each, keys).ok))
 })
 
 test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) => {
   const name = "n".repeat(253)
   const addresses = Array.from({ length: maxAddresses }, () => ({ ip: ip("2001:db8::1"), precedence: "none" as const }))
   const message = { ...ack, from: name, to: name, addresses, suspects: [{ name }] }
-  const frame = encodeHeartbeat(message, undefined, keysOf("a", "b", "c", "old"))
+  const frame = encodeHeartbeats([message], undefined, keysOf("a", "b", "c", "old"))
   t.true(frame.length <= 14 + 1280)
-  t.deepEqual(decodeHeartbeat(frame, keys), { ok: true, value: { ...message, suspects: [] } })
+  t.deepEqual(decodeHeartbeats(frame, keys), { ok: true, value: [{ ...message, suspects: [] }] })
+})
+
+test("messages for several recipients share a frame, as many as fit", (t) => {
+  const messages = Array.from({ length: 100 }, (_, i) => ({ ...ack, to: `node-${i}`, session: i }))
+  const count = countFitting(messages)
+  const roundTrip = (length: number) =>
+    decodeHeartbeats(encodeHeartbeats(messages.slice(0, length), undefined, keys), keys)
+  t.true(count > 10)
+  t.deepEqual(roundTrip(count), { ok: true, value: messages.slice(0, count) })
+  t.notDeepEqual(roundTrip(count + 1), { ok: true, value: messages.slice(0, count + 1) })
 })

@@ -2,8 +2,9 @@
 import test from "ava"
 import type { Heartbeat } from "../../../../protocols/heartbeat/message.ts"
 import { ip } from "../../../support/arp/frames.ts"
-import { Model, peakPerSecond } from "../../../support/liveness/model.ts"
+import { Model } from "../../../support/liveness/model.ts"
 import { comparePair, describeScenario, scenarioOf } from "../../../support/liveness/pairs.ts"
+import { measureRates, modelWithAddresses } from "../../../support/liveness/rates.ts"
 
 const address = ip("192.0.2.1")
 const start = (nodes: number, ranking = [0, 1, 2], loss = 0) =>
@@ -24,10 +25,40 @@ test("clients are served at least as well as with gossip alone, 300 seeds", (t) 
   }
 })
 
+for (const [seed, situation] of [
+  [1150, "a defence does not shift the owner's burst"],
+  [3191, "the first announcement of a node that has returned is lost"],
+  [4397, "gossip declares a node dead that sends but cannot receive"],
+  [6205, "a node that cannot receive gets its link back for a moment"],
+] as const)
+  test(`no worse than gossip alone: ${situation}`, (t) => {
+    const { violations, secondFailures } = comparePair(scenarioOf(seed))
+    t.deepEqual([violations, secondFailures], [[], []])
+  })
+
+test("scenarios with a second failure are no worse than gossip alone in any other way", (t) => {
+  const seeds = [
+    1022, 2082, 2449, 2574, 2746, 2758, 2995, 3532, 3992, 4001, 4070, 4171, 4209, 4399, 4663, 5216, 5555, 5834, 6261,
+    6355, 6425, 6722, 6879, 7002, 7078, 7098, 7111, 7507, 7592, 8004, 8124, 8405, 8559, 8585, 8797, 9220, 9257, 9641,
+    9831, 9911,
+  ]
+  for (const seed of seeds)
+    t.deepEqual(comparePair(scenarioOf(seed)).violations, [], describeScenario(scenarioOf(seed)))
+})
+
+test("of two nodes, one whose own link returns does not replace its peer", (t) => {
+  for (let outageMs = 700; outageMs < 1400; outageMs += 7) {
+    const model = start(2, [0, 1])
+    model.node(1).canReceive = false
+    model.run(outageMs).node(1).canReceive = true
+    t.deepEqual(takeovers(model.run(1000)), [], `${outageMs} ms`)
+  }
+})
+
 test("replayed heartbeats do not keep a dead leader alive, nor bring it back after a restart", (t) => {
   const model = start(3)
   const recorded: Heartbeat[] = []
-  model.tap = (from, frame) => void (from.index === 0 && "kind" in frame && recorded.push(frame))
+  model.tap = (from, frame) => void (from.index === 0 && !("type" in frame) && recorded.push(...frame))
   model.run(3000)
   powerOff(model, 0)
   const replay = (forMs: number) => {
@@ -44,14 +75,55 @@ test("replayed heartbeats do not keep a dead leader alive, nor bring it back aft
   t.deepEqual(model.answering(address), [1])
 })
 
-test("among 50 nodes, a standby that is no monitor takes over in 0.25 s, within the frame limit", (t) => {
+test("among 50 nodes, a standby that is no monitor takes over in 0.25 s", (t) => {
   const model = start(50, [10, 30, 40])
-  const times = model.nodes.map((): number[] => [])
-  model.tap = (from, frame) => void ("kind" in frame && times[from.index]?.push(model.nowMs))
   powerOff(model.run(2010), 10)
   t.deepEqual(model.run(250).answering(address), [30])
-  model.run(2000)
-  t.true(Math.max(...times.map(peakPerSecond)) <= 70)
+})
+
+test("no node sends more than 70 heartbeats a second while all start, one fails, returns and restarts", (t) => {
+  const model = modelWithAddresses(60, 3000)
+  const leader = model.node(7)
+  const led = [...model.options.rankings].filter(([, [first]]) => first === leader.index)
+  const expectRank = (rank: number) =>
+    t.deepEqual(
+      led.map(([each]) => model.answering(each)),
+      led.map(([, ranking]) => [ranking[rank]]),
+    )
+  const { heartbeats, arp } = measureRates(model, () => {
+    model.run(15_000)
+    leader.canSend = leader.canReceive = false
+    model.run(300)
+    expectRank(1)
+    leader.canSend = leader.canReceive = true
+    model.run(1000)
+    expectRank(0)
+    leader.stop()
+    model.run(1000)
+    leader.start()
+    model.run(1000)
+    expectRank(0)
+  })
+  t.true(heartbeats <= 70, `${heartbeats} heartbeats`)
+  t.true(arp <= 10, `${arp} ARP packets`)
+  t.is(takeovers(model).length, 2 * led.length)
+})
+
+test("a flood of replayed pings neither exceeds the limit nor makes the leader look dead", (t) => {
+  const model = start(5)
+  const recorded: Heartbeat[] = []
+  model.tap = (_, frame, to) => void (to === model.node(0).mac && !("type" in frame) && recorded.push(...frame))
+  model.run(1000)
+  const { heartbeats } = measureRates(model, () => {
+    for (let i = 0; i < 2000; i++)
+      for (const message of recorded)
+        model
+          .run(Number(message === recorded[0]))
+          .node(0)
+          .run((each) => each.onHeartbeat(message))
+  })
+  t.true(heartbeats <= 70, `${heartbeats} heartbeats`)
+  t.deepEqual(takeovers(model), [])
 })
 
 test("a leader that fails together with all its monitors is replaced", (t) => {

@@ -2,7 +2,7 @@
 import { comparePair, describeScenario, scenarioOf } from "../../../support/liveness/pairs.ts"
 
 const [count = 10_000, first = 1] = process.argv.slice(2).map(Number)
-const total = { failed: 0, secondFailures: 0, outageMs: 0, baselineMs: 0 }
+const total = { failed: 0, secondFailures: 0, excessMs: 0, failOverMs: 0, outageMs: 0, baselineMs: 0 }
 for (let seed = first; seed < first + count; seed++) {
   const scenario = scenarioOf(seed)
   const { violations, secondFailures, outageMs, baselineMs } = comparePair(scenario)
@@ -10,15 +10,20 @@ for (let seed = first; seed < first + count; seed++) {
   total.baselineMs += baselineMs
   if (violations.length + secondFailures.length === 0) continue
   total[violations.length > 0 ? "failed" : "secondFailures"]++
-  console.log(
-    [describeScenario(scenario), ...violations, ...secondFailures.map((text) => `${text} (second failure)`)].join(
-      "\n  ",
-    ),
-  )
+  total.excessMs = Math.max(total.excessMs, ...secondFailures.map(({ excessMs }) => excessMs))
+  total.failOverMs = Math.max(total.failOverMs, ...secondFailures.map(({ failOverMs }) => failOverMs))
+  const lines = [
+    describeScenario(scenario),
+    ...violations.map((text) => `FAILED: ${text}`),
+    ...secondFailures.map(({ text, failOverMs }) => `${text} (second failure, fail-over ${failOverMs} ms)`),
+  ]
+  console.log(lines.join("\n  "))
 }
-const seconds = (ms: number) => Math.round(ms / 1000)
-console.log(`${count - total.failed - total.secondFailures} of ${count} pairs hold.`)
-console.log(`${total.secondFailures} are worse after a second failure, a known limit. ${total.failed} fail otherwise.`)
+const seconds = (ms: number) => (ms / 1000).toFixed(1)
+console.log(`${count - total.failed - total.secondFailures} of ${count} pairs hold. ${total.failed} fail.`)
+console.log(
+  `${total.secondFailures} are worse only because of a second failure, by at most ${seconds(total.excessMs)} s. ` +
+    `The longest fail-over among them takes ${seconds(total.failOverMs)} s.`,
+)
 console.log(`Total outage: ${seconds(total.outageMs)} s, with gossip alone ${seconds(total.baselineMs)} s.`)
-// bench/README.md describes the known misses of the first 10,000 seeds. More than that is a regression.
-process.exitCode = total.failed <= 3 && total.secondFailures <= 37 ? 0 : 1
+process.exitCode = total.failed === 0 ? 0 : 1

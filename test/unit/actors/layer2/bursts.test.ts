@@ -1,5 +1,5 @@
 import test from "ava"
-import { type Bursts, updateBursts, nextInMs, takeDue } from "../../../../actors/layer2/bursts.ts"
+import { addAnnouncements, type Bursts, updateBursts, nextInMs, takeDue } from "../../../../actors/layer2/bursts.ts"
 import { FrameCounter, mergeReports, noCounts, FrameTotals } from "../../../../actors/layer2/counts.ts"
 import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -21,6 +21,13 @@ function run(bursts: Bursts, fromMs: number, untilMs: number, repeatMs?: number)
     for (const ip of taken.due) sent.push(`${now} ${ip}`)
   }
 }
+
+test("an extra announcement is sent at once, and neither shifts nor starts a burst", (t) => {
+  const [, running] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 3300)
+  const [sent, rest] = run(addAnnouncements(running, [a, b]), 3300, 60_000)
+  t.deepEqual(sent, [`3300 ${a}`, `3300 ${b}`, `4300 ${a}`, `5400 ${a}`])
+  t.is(rest.size, 0)
+})
 
 test("a new address is announced five times, 1.1 seconds apart", (t) => {
   const [sent, rest] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 60_000)

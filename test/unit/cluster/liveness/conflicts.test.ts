@@ -63,8 +63,8 @@ test("neither a reply nor an announcement keeps a dead member alive", (t) => {
   t.true(isAnswering())
 })
 
-test("a member that keeps announcing is contradicted 16 times", (t) => {
+test("a member that keeps announcing is contradicted 16 times, with two announcements each", (t) => {
   const { host, claim } = start({ members: [member] })
   for (let i = 0; i < 30; i++) claim(1100)
-  t.is(host.announced.length, 16)
+  t.is(host.announced.length, 32)
 })
