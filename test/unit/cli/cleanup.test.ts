@@ -58,7 +58,7 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   server.objects.put(lease("controller-1", new Date().toISOString().replace("Z", "000Z")))
   const early = await cleanup("--yes")
   t.is(early.code, 1)
-  t.regex(early.error, /controller-1 still runs/)
+  t.regex(early.error, /controller-1 is still running/)
   server.objects.put(lease("", "2026-01-01T00:00:00.000000Z"))
 
   const containers = [{ name: "speaker", image: "troupe.invalid/troupe:0.1.0" }]
