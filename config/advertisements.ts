@@ -12,7 +12,7 @@ export interface AdvertisementSelectors {
   readonly serviceSelectors?: readonly LabelSelector[]
 }
 
-/** Adds MetalLB's error for the first duplicate in `texts`. `what` names the list in the message. */
+/** Adds MetalLB's error for the first duplicate in `texts`. `label` names the list in the message. */
 export function checkDuplicates(field: string, label: string, texts: readonly string[], addError: AddError): void {
   const repeat = findDuplicate(texts)
   if (repeat !== undefined) addError(field, `duplicate definition of ${label} ${quote(repeat)}`)

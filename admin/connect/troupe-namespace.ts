@@ -1,6 +1,6 @@
 import { UserError } from "../../common/user-error.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { type Collection, pods } from "../../kubernetes/client/collections.ts"
+import { daemonSets, pods } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, withCluster } from "./cluster.ts"
@@ -9,12 +9,6 @@ import { selectDaemonPods } from "./pods.ts"
 /** The namespace of the manifests, which is the same as MetalLB's. */
 export const defaultTroupeNamespace = "metallb-system"
 
-const daemonSets: Collection = {
-  path: "/apis/apps/v1/daemonsets",
-  resource: "daemonsets",
-  kind: "DaemonSet",
-  apiVersion: "apps/v1",
-}
 const timeoutMs = 10_000
 
 /**

@@ -24,7 +24,7 @@ import { formatObjectId, type ObjectSet } from "../manifests/objects.ts"
 import { type ReportedStatus, type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
 import { singleLine } from "../../common/plain-text.ts"
 import { annotationWarnings } from "../../diagnosis/annotations.ts"
-import { orderIn } from "../status/layer2.ts"
+import { candidatesOf } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { isUp } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfiguration } from "./announcements.ts"
@@ -248,7 +248,7 @@ function explainAnnouncements(
   const unevaluated = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
   return omitUndefined({
     layer2: leader,
-    order: decided === undefined ? [] : orderIn(decided),
+    order: candidatesOf(decided),
     election,
     nodes: [
       ...[...verdicts].map(([node, verdict]): NodeExplanation => {

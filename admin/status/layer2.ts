@@ -1,7 +1,8 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
-import type { PoliciesStatus, ServiceStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
+import type { PoliciesStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
+import { candidatesOf } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { table } from "./table.ts"
 
 /** The layer 2 state of one Service, merged from all speakers. */
@@ -39,7 +40,7 @@ function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
       const leaders = views.flatMap((view) => view.service.layer2.leader ?? [])
       const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
       const { interfaces } = announcing[0]?.service.layer2 ?? {}
-      const order = views.map((view) => orderIn(view.service.verdict)).find((one) => one.length > 0) ?? []
+      const order = views.map((view) => candidatesOf(view.service.verdict)).find((one) => one.length > 0) ?? []
       return {
         service,
         ips: views[0]?.service.ips ?? [],
@@ -50,13 +51,6 @@ function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
       }
     })
     .toSorted((a, b) => (a.service < b.service ? -1 : 1))
-}
-
-/** Returns the candidates of the election in fail-over order. */
-export function orderIn({ decision }: ServiceStatus["verdict"]): readonly string[] {
-  if (decision.kind !== "considered") return []
-  const election = decision.layer2.reasons.find((reason) => reason.rule === "election")
-  return election?.candidates.map(({ node }) => node) ?? []
 }
 
 /** Formats the status of one speaker. */

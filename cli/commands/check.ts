@@ -1,5 +1,14 @@
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { type Collection, configMaps, namespaces, nodes } from "../../kubernetes/client/collections.ts"
+import {
+  type Collection,
+  configMaps,
+  namespaces,
+  nodes,
+  clusterWide,
+  customResourceDefinitions,
+  daemonSets,
+  deployments,
+} from "../../kubernetes/client/collections.ts"
 import { objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -16,20 +25,13 @@ export interface CheckOptions extends ClusterOptions {
   readonly output: Output
 }
 
-const everywhere = (apiVersion: string, resource: string, kind: string): Collection => ({
-  path: `/${apiVersion.includes("/") ? "apis" : "api"}/${apiVersion}/${resource}`,
-  resource,
-  kind,
-  apiVersion,
-})
-
 const wanted: readonly Collection[] = [
   nodes,
   namespaces,
-  everywhere("v1", "pods", "Pod"),
-  everywhere("apps/v1", "daemonsets", "DaemonSet"),
-  everywhere("apps/v1", "deployments", "Deployment"),
-  everywhere("apiextensions.k8s.io/v1", "customresourcedefinitions", "CustomResourceDefinition"),
+  clusterWide("v1", "pods", "Pod"),
+  daemonSets,
+  deployments,
+  customResourceDefinitions,
   { ...configMaps("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
 ]
 

@@ -1,6 +1,12 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { ApiRequest, Cluster } from "../../kubernetes/client/cluster.ts"
-import { type Collection, nodes, services } from "../../kubernetes/client/collections.ts"
+import {
+  type Collection,
+  nodes,
+  services,
+  customResourceDefinitions,
+  daemonSets,
+} from "../../kubernetes/client/collections.ts"
 import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -59,18 +65,6 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     apiVersion: "coordination.k8s.io/v1",
     fieldSelector: `metadata.name=${leaseName}`,
   }
-  const definitions: Collection = {
-    path: "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
-    resource: "customresourcedefinitions",
-    kind: "CustomResourceDefinition",
-    apiVersion: "apiextensions.k8s.io/v1",
-  }
-  const daemonSets: Collection = {
-    path: "/apis/apps/v1/daemonsets",
-    resource: "daemonsets",
-    kind: "DaemonSet",
-    apiVersion: "apps/v1",
-  }
   const all = async (collection: Collection): Promise<readonly JsonObject[]> => {
     const found = await listCollection(cluster, collection)
     if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
@@ -92,9 +86,9 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     ...(await all(nodes)).flatMap(taintsOf),
     ...held.map((lease) => deletion(leases, lease)),
     ...(await all(controllerConfigMaps(namespace))).map((one) => deletion(controllerConfigMaps(namespace), one)),
-    ...(await all(definitions))
+    ...(await all(customResourceDefinitions))
       .filter((one) => objectAt(one, "spec")["group"] === apiGroup)
-      .map((one) => deletion(definitions, one)),
+      .map((one) => deletion(customResourceDefinitions, one)),
   ]
 }
 

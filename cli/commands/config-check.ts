@@ -1,3 +1,4 @@
+import { plural } from "../../diagnosis/words.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import {
   type LocatedObject,
@@ -77,15 +78,13 @@ function kindsIn(manifests: readonly Manifest[]): string {
 
 function describeReport({ valid, mode, resources, unrendered, findings }: ManifestReport): string {
   const errors = findings.filter(({ severity }) => severity === "error").length
-  const counted = [counting(errors, "error"), counting(findings.length - errors, "warning")]
+  const counted = [plural(errors, "error"), plural(findings.length - errors, "warning")]
   const success =
-    unrendered === 0 ? "valid" : `${counting(unrendered, "more document")} must be rendered for a full check`
-  const summary = `${counting(resources, "resource")}, mode ${mode}: ${valid ? success : "INVALID"}`
+    unrendered === 0 ? "valid" : `${plural(unrendered, "more document")} must be rendered for a full check`
+  const summary = `${plural(resources, "resource")}, mode ${mode}: ${valid ? success : "INVALID"}`
   const counts = findings.length === 0 ? "" : ` (${counted.join(", ")})`
   return [...findings.map(describeFinding), `${summary}${counts}`].join("\n")
 }
-
-const counting = (n: number, noun: string): string => `${n} ${noun}${n === 1 ? "" : "s"}`
 
 function describeFinding({ severity, file, line, object, field, text }: ManifestFinding): string {
   const location = file === undefined ? "" : `${file}:${line}: `

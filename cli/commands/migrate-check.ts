@@ -1,5 +1,13 @@
 import pkg from "../../package.json" with { type: "json" }
-import { type Collection, configMaps, metallbCollection } from "../../kubernetes/client/collections.ts"
+import {
+  type Collection,
+  configMaps,
+  metallbCollection,
+  clusterWide,
+  customResourceDefinitions,
+  daemonSets,
+  deployments,
+} from "../../kubernetes/client/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { archivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -19,13 +27,6 @@ export interface MigrateCheckOptions extends ClusterOptions {
   readonly output: Output
 }
 
-const everywhere = (apiVersion: string, resource: string, kind: string): Collection => ({
-  path: `/apis/${apiVersion}/${resource}`,
-  resource,
-  kind,
-  apiVersion,
-})
-
 /**
  * Runs `troupe migrate check` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
@@ -40,9 +41,9 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
     }
     // List workloads in all namespaces, because MetalLB may not run in the expected one.
     await read([
-      everywhere("apps/v1", "daemonsets", "DaemonSet"),
-      everywhere("apps/v1", "deployments", "Deployment"),
-      everywhere("apiextensions.k8s.io/v1", "customresourcedefinitions", "CustomResourceDefinition"),
+      daemonSets,
+      deployments,
+      customResourceDefinitions,
       { ...configMaps("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
     ])
     const namespace = detectInstallation(objects)?.namespace ?? options.troupeNamespace
@@ -50,7 +51,7 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
     await read(archivedCollections(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
     for (const optional of [
-      everywhere("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
+      clusterWide("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
       metallbCollection(namespace, "addresspools", "AddressPool"),
     ]) {
       const found = await listCollection(cluster, optional)

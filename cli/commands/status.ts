@@ -10,7 +10,8 @@ import { type DaemonOptions, isWholeCluster, withDaemons } from "../../admin/con
 import { isStructured, printStructured } from "../output.ts"
 import type { Output } from "../connect-options.ts"
 import { describeSession, describeSessions, sessionsIn, type SessionView } from "../../admin/status/bgp.ts"
-import { describeLayer2, describeSpeaker, orderIn } from "../../admin/status/layer2.ts"
+import { describeLayer2, describeSpeaker } from "../../admin/status/layer2.ts"
+import { candidatesOf } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { describeSpeakers, describeSummary } from "../../admin/status/speakers.ts"
 import { describeSessionStates, isUp, sessionStateIn } from "../../admin/status/session-states.ts"
 import { gather } from "../../admin/diagnose/gather.ts"
@@ -152,7 +153,7 @@ export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
               service: key,
               ips,
               ...layer2,
-              order: orderIn(verdict),
+              order: candidatesOf(verdict),
             })),
           ),
         )

@@ -31,6 +31,22 @@ export const pods = (namespace: string, labelSelector: string): Collection => ({
 export const secrets = (namespace: string): Collection => core("secrets", "Secret", namespace)
 export const configMaps = (namespace: string): Collection => core("configmaps", "ConfigMap", namespace)
 
+/** Returns the collection of a resource in all namespaces, or of a cluster-scoped one. */
+export const clusterWide = (apiVersion: string, resource: string, kind: string): Collection => ({
+  path: `/${apiVersion.includes("/") ? "apis" : "api"}/${apiVersion}/${resource}`,
+  resource,
+  kind,
+  apiVersion,
+})
+
+export const daemonSets = clusterWide("apps/v1", "daemonsets", "DaemonSet")
+export const deployments = clusterWide("apps/v1", "deployments", "Deployment")
+export const customResourceDefinitions = clusterWide(
+  "apiextensions.k8s.io/v1",
+  "customresourcedefinitions",
+  "CustomResourceDefinition",
+)
+
 export const endpointSlices: Collection = {
   path: "/apis/discovery.k8s.io/v1/endpointslices",
   resource: "endpointslices",

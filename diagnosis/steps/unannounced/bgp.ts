@@ -18,14 +18,13 @@ export function explainNoBgp(
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${installNamespace} edit bgpadvertisement ${advertisements[0] ?? ""}`
   const find = (...rules: readonly BgpReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
-  const describe = (reason: BgpReason) => describeBgpReason(reason)
   if (find("advertised") !== undefined) return { ...noPeer(input), measured: "no node has a BGP peer for the route" }
   const conflict = find("conflicting-local-pref", "conflicting-attribute")
   if (conflict !== undefined)
     return {
       cause: "advertisements-conflict",
       reasons: "two BGPAdvertisements contradict each other",
-      measured: describe(conflict),
+      measured: describeBgpReason(conflict),
       fix: [{ text: "Give both the same value", run: edit }],
     }
   const ineligible = new Map(
@@ -46,7 +45,7 @@ export function explainNoBgp(
     return {
       cause: "advertisement-for-other-services",
       reasons: `BGPAdvertisement ${list(advertisements)} does not select the Service`,
-      measured: describe(others),
+      measured: describeBgpReason(others),
       fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
   return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined

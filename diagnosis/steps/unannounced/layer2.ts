@@ -29,13 +29,12 @@ export function explainNoLayer2(
   const has = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${installNamespace} edit l2advertisement ${advertisements[0] ?? ""}`
-  const describe = (reason: Layer2Reason) => describeLayer2Reason(reason)
   const shared = has("shared-ip-with-service-selector")
   if (shared !== undefined)
     return {
       cause: "shared-address-and-service-selectors",
       reasons: "it shares its address, and its L2Advertisement has serviceSelectors",
-      measured: describe(shared),
+      measured: describeLayer2Reason(shared),
       evidence: [
         "One node must announce all Services that share an address. With serviceSelectors it could be several nodes.",
       ],
@@ -49,7 +48,7 @@ export function explainNoLayer2(
     return {
       cause: "no-local-endpoint",
       reasons: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
-      measured: describe(lacking),
+      measured: describeLayer2Reason(lacking),
       fix: [
         { text: `Run the Pods on the same nodes as those of ${list(lacking.services)}, or use separate addresses` },
       ],
@@ -59,7 +58,7 @@ export function explainNoLayer2(
     return {
       cause: "advertisement-for-other-services",
       reasons: `L2Advertisement ${list(advertisements)} does not select the Service`,
-      measured: describe(others),
+      measured: describeLayer2Reason(others),
       fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
   const dropped = new Map(
@@ -71,7 +70,7 @@ export function explainNoLayer2(
     return {
       cause: "advertisement-for-no-node",
       reasons: `L2Advertisement ${list(advertisements)} selects no node that has a speaker`,
-      measured: describe(uncovered),
+      measured: describeLayer2Reason(uncovered),
       fix: [
         { text: "Correct nodeSelectors", run: edit },
         { text: "Show the labels of the nodes", run: "kubectl get nodes --show-labels" },
