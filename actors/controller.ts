@@ -3,7 +3,7 @@ import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { allocatorActor } from "./allocator/allocator.ts"
 import type { AllocatorMessage } from "./allocator/messages.ts"
-import { writerActor } from "./allocator/writer.ts"
+import { statusWriterActor } from "./allocator/writer.ts"
 import { apiActor } from "./api.ts"
 import type { HistoryCommand } from "./history/messages.ts"
 import { serviceConditionsActor } from "./service-conditions/service-conditions.ts"
@@ -83,7 +83,7 @@ function lead(state: ControllerState, context: Self): ControllerState {
   const { api, loadBalancerClass = "", namespace = "metallb-system", history, retention, probeStore } = state.config
   const writer = context.spawn({
     id: "writer",
-    actor: writerActor,
+    actor: statusWriterActor,
     config: { api },
     mailbox: largeMailbox,
     shutdownMs: 10_000,

@@ -6,13 +6,13 @@ import type { Actor, Context, ThreadEntry } from "../supervision/actor.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { Replica } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import { refTo } from "../supervision/system.ts"
+import { createActorRef } from "../supervision/system.ts"
 import type { WitnessStore } from "../cluster/witness/messages.ts"
 import { witnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
 import type { DrainStatus, ShutdownPlan } from "./announcer/drain-messages.ts"
 import type { SplitBrainAction } from "./announcer/yield-to-witness.ts"
-import type { HandedOver, Layer2Address, Layer2Command, Layer2Header, Layer2Table } from "./layer2/messages.ts"
+import type { HandOverReply, Layer2Address, Layer2Command, Layer2Header, Layer2Table } from "./layer2/messages.ts"
 import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
 import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
@@ -156,8 +156,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
     const gossip =
       threads.gossip && context.spawnThread({ id: "cluster", entry: threads.gossip, started: started("gossip") })
     const layer2 = context.spawnThread({ id: "layer2", entry: threads.layer2, started: started("layer2") })
-    const bgp = refTo<BgpCommand>(`${context.self.path}/bgp`)
-    const bfd = refTo<BfdCommand>(`${context.self.path}/bfd`)
+    const bgp = createActorRef<BgpCommand>(`${context.self.path}/bgp`)
+    const bfd = createActorRef<BfdCommand>(`${context.self.path}/bfd`)
     const witness =
       config.witness &&
       context.spawn({
@@ -475,7 +475,7 @@ async function handOver(
   if (followed === 0) return
   const { clock } = context.environment
   const fromMs = clock.monotonicMs()
-  const done = await context.ask<Layer2Command, HandedOver>(
+  const done = await context.ask<Layer2Command, HandOverReply>(
     layer2,
     (replyTo) => ({ kind: "await-hand-over", replyTo }),
     leaveMs,

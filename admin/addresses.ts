@@ -9,11 +9,11 @@ import {
 import type { ConfigMapStore } from "../config/config-map-store.ts"
 import type { ServiceKey } from "../config/facts.ts"
 import { hasSameAddresses } from "../decisions/allocation/families.ts"
-import { currentAddresses } from "../decisions/allocation/request.ts"
+import { parseCurrentAddresses } from "../decisions/allocation/request.ts"
 import type { Cluster } from "../kubernetes/client/cluster.ts"
-import { services } from "../kubernetes/client/collections.ts"
+import { serviceCollection } from "../kubernetes/client/collections.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
-import { serviceFacts } from "../kubernetes/client/facts/service.ts"
+import { toServiceFacts } from "../kubernetes/client/facts/service.ts"
 import { noLog } from "../kubernetes/client/log.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { listCollection } from "./manifests/cluster.ts"
@@ -87,9 +87,11 @@ async function readRecords(store: ConfigMapStore) {
 }
 
 async function listAssignments(cluster: Cluster): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {
-  const result = await listCollection(cluster, services)
+  const result = await listCollection(cluster, serviceCollection)
   if ("failure" in result) throw new UserError(`Cannot list Services: ${result.failure}`)
-  const all = result.objects.map(serviceFacts).map((service) => [service.key, currentAddresses(service)] as const)
+  const all = result.objects
+    .map(toServiceFacts)
+    .map((service) => [service.key, parseCurrentAddresses(service)] as const)
   // More than two addresses come from another load balancer.
   return new Map(all.filter(([, { length }]) => length === 1 || length === 2))
 }

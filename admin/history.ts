@@ -1,4 +1,4 @@
-import type { FetchedHistory, SourcedEntry } from "../actors/history/merge.ts"
+import type { FetchedHistory, SourcedHistoryEntry } from "../actors/history/merge.ts"
 import type { History } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
 import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
@@ -50,7 +50,7 @@ export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions
 }
 
 /** Returns the name and, for a Service, its addresses. Layer 2 entries name only addresses. */
-export function withAddresses(name: string, entries: readonly SourcedEntry[]): readonly string[] {
+export function withAddresses(name: string, entries: readonly SourcedHistoryEntry[]): readonly string[] {
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
   )
@@ -58,7 +58,9 @@ export function withAddresses(name: string, entries: readonly SourcedEntry[]): r
 }
 
 /** Removes the entries of other Services that had the same address. */
-export const filterByService = (name: string, entries: readonly SourcedEntry[]): readonly SourcedEntry[] =>
-  entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
+export const filterByService = (
+  name: string,
+  entries: readonly SourcedHistoryEntry[],
+): readonly SourcedHistoryEntry[] => entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
 
 const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)

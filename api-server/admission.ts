@@ -1,12 +1,12 @@
 import { stringifyExactJson } from "../common/exact-json.ts"
-import { apiVersionOf, type ServedKind } from "./kinds/kind.ts"
+import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
 import { decodeMetadata, validateMetadata } from "./metadata.ts"
-import { type StatusCause, copy, display, isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
-import { checkRules, hasRules } from "./schema/cel.ts"
+import { type StatusCause, cloneJson, formatValue, isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
+import { checkCelRules, hasCelRules } from "./schema/cel.ts"
 import { findTypeError } from "./schema/decode.ts"
-import { dropZeros, fillDefaults, prune } from "./schema/prune.ts"
+import { dropZeroValues, fillDefaults, pruneUnknownFields } from "./schema/prune.ts"
 import { validateAgainstSchema } from "./schema/validate.ts"
-import { badRequest, invalidValue } from "./status.ts"
+import { badRequestError, invalidValue } from "./status.ts"
 
 const MAX_SHOWN = 1024
 
@@ -15,27 +15,27 @@ const MAX_SHOWN = 1024
  * @throws {ApiError} 400 if it is not an object of this kind.
  */
 export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
-  const apiVersion = apiVersionOf(kind)
+  const apiVersion = getApiVersion(kind)
   if (!isObject(body)) {
-    throw badRequest(
+    throw badRequestError(
       `the object provided is unrecognized (must be of type ${kind.kind}): couldn't get version/kind; json parse error: the body is not an object`,
     )
   }
-  const decoded = copy(body)
+  const decoded = cloneJson(body)
   if (!kind.custom) {
     decoded["apiVersion"] ??= apiVersion
     decoded["kind"] ??= kind.kind
   }
   if (typeof decoded["kind"] !== "string" || decoded["kind"] === "") {
-    throw badRequest(`Object 'Kind' is missing in '${stringifyExactJson(body).slice(0, MAX_SHOWN)}'`)
+    throw badRequestError(`Object 'Kind' is missing in '${stringifyExactJson(body).slice(0, MAX_SHOWN)}'`)
   }
   if (typeof decoded["apiVersion"] !== "string" || decoded["apiVersion"] !== apiVersion) {
-    throw badRequest(
-      `the API version in the data (${display(decoded["apiVersion"] ?? "")}) does not match the expected API version (${apiVersion})`,
+    throw badRequestError(
+      `the API version in the data (${formatValue(decoded["apiVersion"] ?? "")}) does not match the expected API version (${apiVersion})`,
     )
   }
   if (decoded["kind"] !== kind.kind) {
-    throw badRequest(`${decoded["kind"]} in version "${kind.version}" cannot be handled as a ${kind.kind}`)
+    throw badRequestError(`${decoded["kind"]} in version "${kind.version}" cannot be handled as a ${kind.kind}`)
   }
   return decoded as KubeObject
 }
@@ -44,25 +44,27 @@ export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
  * Prunes unknown fields and, if `complete`, applies defaults. Returns the object and the paths of the unknown fields.
  * @throws {ApiError} 400 if a field has a type that kube-apiserver cannot decode.
  */
-export function normalize(
+export function normalizeObject(
   kind: ServedKind,
   object: KubeObject,
   { complete }: { readonly complete: boolean } = { complete: true },
 ): { readonly object: KubeObject; readonly unknown: string[] } {
   const metadata = decodeMetadata(object)
   const unknown: string[] = []
-  let body = prune(kind.schema, { ...object, metadata: {} }, "", unknown) as JsonObject
+  let body = pruneUnknownFields(kind.schema, { ...object, metadata: {} }, "", unknown) as JsonObject
   if (!kind.custom) {
     const error = findTypeError(kind.schema, body, kind.kind)
     if (error !== undefined) {
-      throw badRequest(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${error}`)
+      throw badRequestError(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${error}`)
     }
-    if (kind.schema !== undefined) body = dropZeros(kind.schema, body) as JsonObject
+    if (kind.schema !== undefined) body = dropZeroValues(kind.schema, body) as JsonObject
     for (const half of ["spec", "status"]) {
       if (body[half] === null) delete body[half]
       else if (body[half] !== undefined && !isObject(body[half])) {
         const problem = `json: cannot unmarshal ${typeof body[half]} into Go struct field ${kind.kind}.${half}`
-        throw badRequest(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${problem}`)
+        throw badRequestError(
+          `${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${problem}`,
+        )
       }
     }
   }
@@ -82,8 +84,8 @@ export function validateObject(
   const out: StatusCause[] = validateMetadata(kind, object.metadata)
   if (kind.custom && kind.schema !== undefined) {
     const errors = validateAgainstSchema(kind.schema, omit(object, "metadata"), "")
-    out.push(...(errors.length > 0 ? errors : checkRules(kind.schema, object, old, "")))
-    if (errors.length > 0 && hasRules(kind.schema)) {
+    out.push(...(errors.length > 0 ? errors : checkCelRules(kind.schema, object, old, "")))
+    if (errors.length > 0 && hasCelRules(kind.schema)) {
       const text =
         "some validation rules were not checked because the object was invalid; correct the existing errors to complete validation"
       out.push(invalidValue("<nil>", "null", text))

@@ -1,9 +1,9 @@
 import { parseExactJson, readExactJson } from "../common/exact-json.ts"
 import type { IncomingMessage } from "node:http"
 import { parse as parseYaml } from "yaml"
-import { isObject, type JsonObject, set } from "./object.ts"
+import { isObject, type JsonObject, setField } from "./object.ts"
 import { decodeProtobuf } from "./protobuf.ts"
-import { ApiError, badRequest, unsupportedMediaType } from "./status.ts"
+import { ApiError, badRequestError, unsupportedMediaTypeError } from "./status.ts"
 
 const MAX_BYTES = 3 * 1024 * 1024
 const MAX_DEPTH = 200
@@ -32,7 +32,7 @@ export function readBody(request: IncomingMessage): Promise<Buffer> {
 /** The client disconnected before its request was complete. */
 export class ConnectionLost extends Error {}
 
-export function mediaType(header: string | undefined): string {
+export function parseMediaType(header: string | undefined): string {
   return (header ?? "").split(";")[0]?.trim().toLowerCase() ?? ""
 }
 
@@ -50,9 +50,9 @@ export function parseObject(bytes: Buffer, type: string, kindName: string, custo
       return parseYamlText(bytes)
     case "application/vnd.kubernetes.protobuf":
       if (!custom) return decodeProtobuf(bytes)
-      throw unsupportedMediaType(["application/json", "application/yaml"])
+      throw unsupportedMediaTypeError(["application/json", "application/yaml"])
     default:
-      throw unsupportedMediaType([
+      throw unsupportedMediaTypeError([
         "application/json",
         "application/yaml",
         ...(custom ? [] : ["application/vnd.kubernetes.protobuf"]),
@@ -66,7 +66,7 @@ function parseJson(bytes: Buffer, kindName: string): unknown {
   try {
     value = readExactJson(text)
   } catch (error) {
-    throw badRequest(
+    throw badRequestError(
       `the object provided is unrecognized (must be of type ${kindName}): couldn't get version/kind; json parse error: ${formatJsonError(text, error)} (${text.slice(0, MAX_SHOWN) || "<empty>"})`,
     )
   }
@@ -83,7 +83,7 @@ export function parseYamlText(bytes: Buffer): unknown {
     const text = bytes.toString("utf8")
     value = parseExactJson(text) ?? exactYaml(text)
   } catch (error) {
-    throw badRequest(`error decoding YAML: ${error instanceof Error ? (error.message.split("\n")[0] ?? "") : ""}`)
+    throw badRequestError(`error decoding YAML: ${error instanceof Error ? (error.message.split("\n")[0] ?? "") : ""}`)
   }
   return checkedDepth(value)
 }
@@ -99,7 +99,7 @@ function withNumbers(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withNumbers)
   if (!isObject(value)) return value
   const result: JsonObject = {}
-  for (const [key, item] of Object.entries(value)) set(result, key, withNumbers(item))
+  for (const [key, item] of Object.entries(value)) setField(result, key, withNumbers(item))
   return result
 }
 
@@ -113,7 +113,7 @@ export function parsePatch(bytes: Buffer): unknown {
     return checkedDepth(readExactJson(text))
   } catch (error) {
     if (error instanceof ApiError) throw error
-    throw badRequest(`error decoding patch: ${formatJsonError(text, error)}`)
+    throw badRequestError(`error decoding patch: ${formatJsonError(text, error)}`)
   }
 }
 
@@ -130,7 +130,7 @@ function formatJsonError(text: string, error: unknown): string {
 function checkedDepth(value: unknown): unknown {
   let level: unknown[] = [value]
   for (let depth = 0; level.length > 0; depth++) {
-    if (depth > MAX_DEPTH) throw badRequest(`the object is nested more than ${MAX_DEPTH} levels deep`)
+    if (depth > MAX_DEPTH) throw badRequestError(`the object is nested more than ${MAX_DEPTH} levels deep`)
     level = level.flatMap((item) => (Array.isArray(item) ? item : isObject(item) ? Object.values(item) : []))
   }
   return value

@@ -5,7 +5,7 @@
 export type InjectedFailure = "reset" | "lost-answer" | "too-many-requests" | "internal-error"
 
 /** Settings for failure injection. They can be changed while the server runs. */
-export interface Chaos {
+export interface FailureInjection {
   /** The delay before each response. */
   delayMs: number
   /** Share of requests that fail, 0 to 1. */
@@ -16,7 +16,7 @@ export interface Chaos {
   applies: (method: string, path: string) => boolean
 }
 
-export function noChaos(): Chaos {
+export function createChaos(): FailureInjection {
   return {
     delayMs: 0,
     errorRate: 0,
@@ -26,8 +26,8 @@ export function noChaos(): Chaos {
 }
 
 /** Returns the failure to inject into a request, or undefined. */
-export function failureFor(
-  chaos: Chaos,
+export function drawInjectedFailure(
+  chaos: FailureInjection,
   method: string,
   path: string,
   random: () => number,

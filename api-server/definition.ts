@@ -14,24 +14,24 @@ export interface ResourceDefinition {
       readonly shortNames?: readonly string[]
       readonly categories?: readonly string[]
     }
-    readonly versions: readonly DefinitionVersion[]
+    readonly versions: readonly ServedDefinitionVersion[]
     /** Stored but ignored. Conversions are passed to the server as functions. */
     readonly conversion?: unknown
   }
 }
 
-export interface DefinitionVersion {
+export interface ServedDefinitionVersion {
   readonly name: string
   readonly served: boolean
   readonly storage: boolean
   readonly deprecated?: boolean
   readonly deprecationWarning?: string
-  readonly schema?: { readonly openAPIV3Schema?: Schema }
+  readonly schema?: { readonly openAPIV3Schema?: OpenApiSchema }
   readonly subresources?: { readonly status?: object; readonly scale?: object }
-  readonly additionalPrinterColumns?: readonly PrinterColumn[]
+  readonly additionalPrinterColumns?: readonly AdditionalPrinterColumn[]
 }
 
-export interface PrinterColumn {
+export interface AdditionalPrinterColumn {
   readonly name: string
   readonly type: string
   readonly jsonPath: string
@@ -41,12 +41,12 @@ export interface PrinterColumn {
 }
 
 /** A structural schema, which is the subset of OpenAPI v3 that CRDs use. It also describes the built-in kinds. */
-export interface Schema {
+export interface OpenApiSchema {
   readonly type?: string | undefined
   readonly description?: string | undefined
-  readonly properties?: Readonly<Record<string, Schema>> | undefined
-  readonly additionalProperties?: Schema | boolean | undefined
-  readonly items?: Schema | undefined
+  readonly properties?: Readonly<Record<string, OpenApiSchema>> | undefined
+  readonly additionalProperties?: OpenApiSchema | boolean | undefined
+  readonly items?: OpenApiSchema | undefined
   readonly required?: readonly string[] | undefined
   readonly enum?: readonly unknown[] | undefined
   readonly default?: unknown
@@ -65,10 +65,10 @@ export interface Schema {
   readonly uniqueItems?: boolean | undefined
   readonly minProperties?: number | undefined
   readonly maxProperties?: number | undefined
-  readonly allOf?: readonly Schema[] | undefined
-  readonly anyOf?: readonly Schema[] | undefined
-  readonly oneOf?: readonly Schema[] | undefined
-  readonly not?: Schema | undefined
+  readonly allOf?: readonly OpenApiSchema[] | undefined
+  readonly anyOf?: readonly OpenApiSchema[] | undefined
+  readonly oneOf?: readonly OpenApiSchema[] | undefined
+  readonly not?: OpenApiSchema | undefined
   readonly "x-kubernetes-preserve-unknown-fields"?: boolean | undefined
   readonly "x-kubernetes-int-or-string"?: boolean | undefined
   readonly "x-kubernetes-embedded-resource"?: boolean | undefined

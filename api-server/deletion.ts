@@ -1,7 +1,7 @@
 import type { StoreEvent } from "./history.ts"
 import type { ServedKind } from "./kinds/kind.ts"
-import { isObject, type ObjectKey, type KubeObject, listAt, textAt } from "./object.ts"
-import { conflict, forbidden, notFound } from "./status.ts"
+import { isObject, type ObjectKey, type KubeObject, getArrayAt, getStringAt } from "./object.ts"
+import { conflictError, forbiddenError, notFoundError } from "./status.ts"
 import type { Store } from "./store.ts"
 
 export interface DeleteOptions {
@@ -15,7 +15,7 @@ const permanent = new Set(["default", "kube-system", "kube-public", "kube-node-l
  * Implements finalizers, namespace deletion and garbage collection. Unlike in Kubernetes, cascading deletion is
  * synchronous.
  */
-export class Deletion {
+export class ObjectDeleter {
   readonly #store: Store
   readonly #nowMs: () => number
   /** Dependent objects, by the uid of their owner. */
@@ -34,18 +34,18 @@ export class Deletion {
     dryRun: boolean,
   ): { object: KubeObject; isRemoved: boolean } {
     const object = this.#store.get(key)
-    if (object === undefined) throw notFound(kind, key.name)
+    if (object === undefined) throw notFoundError(kind, key.name)
     const { uid, resourceVersion } = object.metadata
     if (options.uid !== undefined && options.uid !== uid) {
       const message = `Precondition failed: UID in precondition: ${options.uid}, UID in object meta: ${uid}`
-      throw conflict(kind, key.name, message)
+      throw conflictError(kind, key.name, message)
     }
     if (options.resourceVersion !== undefined && options.resourceVersion !== resourceVersion) {
       const message = `Precondition failed: ResourceVersion in precondition: ${options.resourceVersion}, ResourceVersion in object meta: ${resourceVersion}`
-      throw conflict(kind, key.name, message)
+      throw conflictError(kind, key.name, message)
     }
     if (isNamespace(kind) && permanent.has(key.name))
-      throw forbidden(kind, key.name, "this namespace may not be deleted")
+      throw forbiddenError(kind, key.name, "this namespace may not be deleted")
     if (dryRun) return { object, isRemoved: !this.held(kind, object) }
     return this.#end(key, object, isNamespace(kind))
   }
@@ -140,7 +140,7 @@ export class Deletion {
 }
 
 function ownersOf(object: KubeObject): string[] {
-  return (object.metadata.ownerReferences ?? []).filter(isObject).map((owner) => textAt(owner, "uid"))
+  return (object.metadata.ownerReferences ?? []).filter(isObject).map((owner) => getStringAt(owner, "uid"))
 }
 
 function isNamespace(kind: ServedKind): boolean {
@@ -149,5 +149,5 @@ function isNamespace(kind: ServedKind): boolean {
 
 function isHeld(object: KubeObject, namespace: boolean): boolean {
   if ((object.metadata.finalizers ?? []).length > 0) return true
-  return namespace && listAt(object, "spec", "finalizers").length > 0
+  return namespace && getArrayAt(object, "spec", "finalizers").length > 0
 }

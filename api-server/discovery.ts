@@ -1,5 +1,5 @@
-import { type ServedKind, apiVersionOf } from "./kinds/kind.ts"
-import { storageVersionHash } from "./names.ts"
+import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
+import { computeStorageVersionHash } from "./names.ts"
 import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
 
@@ -149,7 +149,7 @@ function groupOf(name: string, versions: readonly string[]): JsonObject {
 function resourceList(group: string, version: string, kinds: readonly ServedKind[]): JsonObject {
   return {
     kind: "APIResourceList",
-    groupVersion: apiVersionOf({ group, version }),
+    groupVersion: getApiVersion({ group, version }),
     resources: kinds.flatMap((kind) => [
       {
         name: kind.resource,
@@ -160,7 +160,7 @@ function resourceList(group: string, version: string, kinds: readonly ServedKind
         ...(kind.shortNames.length === 0 ? {} : { shortNames: kind.shortNames }),
         ...(kind.categories.length === 0 ? {} : { categories: kind.categories }),
         ...(kind.verbs.includes("watch")
-          ? { storageVersionHash: storageVersionHash(kind.group, kind.version, kind.kind) }
+          ? { storageVersionHash: computeStorageVersionHash(kind.group, kind.version, kind.kind) }
           : {}),
       },
       ...kind.subresources.map((name) => {

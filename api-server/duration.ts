@@ -1,5 +1,5 @@
 /** Formats an age as kubectl does, with at most two units: `59s`, `2m31s`, `64m`, `5h12m`, `3d4h`, `2y10d`. */
-export function humanDuration(ms: number): string {
+export function formatHumanDuration(ms: number): string {
   const seconds = Math.trunc(ms / 1000)
   if (seconds < -1) return "<invalid>"
   if (seconds < 0) return "0s"
@@ -22,7 +22,7 @@ function pair(big: number, bigUnit: string, small: number, smallUnit: string): s
 }
 
 /** Formats the age of an RFC 3339 timestamp. Returns `<unknown>` if it is invalid. */
-export function ageOf(timestamp: unknown, nowMs: number): string {
+export function formatAge(timestamp: unknown, nowMs: number): string {
   const then = typeof timestamp === "string" ? Date.parse(timestamp) : Number.NaN
-  return Number.isNaN(then) ? "<unknown>" : humanDuration(nowMs - then)
+  return Number.isNaN(then) ? "<unknown>" : formatHumanDuration(nowMs - then)
 }

@@ -1,6 +1,15 @@
 import { stringifyExactJson } from "../common/exact-json.ts"
 import type { ServedKind } from "./kinds/kind.ts"
-import { equal, get, isObject, type JsonObject, type KubeObject, type ManagedFieldsEntry, omit, set } from "./object.ts"
+import {
+  isJsonEqual,
+  getField,
+  isObject,
+  type JsonObject,
+  type KubeObject,
+  type ManagedFieldsEntry,
+  omit,
+  setField,
+} from "./object.ts"
 
 // Conversion between stored and served versions, and comparison of objects.
 
@@ -42,7 +51,7 @@ function sorted(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sorted)
   if (!isObject(value)) return value
   const result: JsonObject = {}
-  for (const key of Object.keys(value).sort()) set(result, key, sorted(get(value, key)))
+  for (const key of Object.keys(value).sort()) setField(result, key, sorted(getField(value, key)))
   return result
 }
 
@@ -63,7 +72,7 @@ export function bumpGeneration(kind: ServedKind, object: KubeObject, old: KubeOb
     ...(kind.rules.statusSubresource === true ? ["status"] : []),
   ])
   const body = (from: KubeObject) => Object.fromEntries(Object.entries(from).filter(([key]) => !ignored.has(key)))
-  if (!equal(body(object), body(old))) object.metadata.generation = (old.metadata.generation ?? 0) + 1
+  if (!isJsonEqual(body(object), body(old))) object.metadata.generation = (old.metadata.generation ?? 0) + 1
 }
 
 /** Returns true if the objects differ at most in the times of `managedFields`. Such a write is a no-op. */
@@ -73,5 +82,5 @@ export function isNoOpUpdate(a: KubeObject, b: KubeObject): boolean {
     const entries = managedFields?.map((entry) => omit(entry, "time"))
     return { ...object, metadata: entries === undefined ? metadata : { ...metadata, managedFields: entries } }
   }
-  return equal(timeless(a), timeless(b))
+  return isJsonEqual(timeless(a), timeless(b))
 }

@@ -1,16 +1,22 @@
 import { parseObject, parsePatch, parseYamlText } from "./body.ts"
 import type { DeleteOptions } from "./deletion.ts"
-import { listObjects, listBody } from "./list.ts"
+import { listObjects, buildListBody } from "./list.ts"
 import type { ResponseFormat } from "./negotiate.ts"
-import { at, isObject, type JsonObject, type KubeObject, textAt } from "./object.ts"
-import { jsonPatch } from "./patch/json.ts"
-import { mergePatch } from "./patch/merge.ts"
-import { strategicMergePatch } from "./patch/strategic.ts"
-import { keyOf, type Resources, type RequestTarget, type ObjectWriteResult } from "./resources.ts"
+import { getAtPath, isObject, type JsonObject, type KubeObject, getStringAt } from "./object.ts"
+import { applyJsonPatch } from "./patch/json.ts"
+import { applyMergePatch } from "./patch/merge.ts"
+import { applyStrategicMergePatch } from "./patch/strategic.ts"
+import { toStoreKey, type ResourceStore, type RequestTarget, type ObjectWriteResult } from "./resources.ts"
 import { handleAuthReview } from "./reviews.ts"
-import { badRequest, forbiddenField, invalidOptions, methodNotAllowed, unsupportedMediaType } from "./status.ts"
+import {
+  badRequestError,
+  forbiddenField,
+  invalidOptionsError,
+  methodNotAllowedError,
+  unsupportedMediaTypeError,
+} from "./status.ts"
 import type { Store } from "./store.ts"
-import { applyScale, scaleOf, tokenFor } from "./subresources.ts"
+import { applyScale, toScale, issueToken } from "./subresources.ts"
 import { type IncludeObject, toPartialObjectMetadata, buildTableResponse } from "./table.ts"
 
 export interface ResourceRequest {
@@ -30,10 +36,10 @@ export interface ResourceResponse {
 /** Handles all resource requests except watches. Its methods throw `ApiError`. */
 export class ResourceHandlers {
   readonly #store: Store
-  readonly #resources: Resources
+  readonly #resources: ResourceStore
   readonly #nowMs: () => number
 
-  constructor(store: Store, resources: Resources, nowMs: () => number) {
+  constructor(store: Store, resources: ResourceStore, nowMs: () => number) {
     this.#store = store
     this.#resources = resources
     this.#nowMs = nowMs
@@ -43,8 +49,8 @@ export class ResourceHandlers {
     const { kind, name, namespace, subresource } = call.target
     // Requests across all namespaces are read-only.
     const reads = call.method === "GET" || call.method === "HEAD"
-    if (kind.namespaced && namespace === "" && !reads) throw methodNotAllowed()
-    if (subresource !== "" && call.method === "DELETE") throw methodNotAllowed()
+    if (kind.namespaced && namespace === "" && !reads) throw methodNotAllowedError()
+    if (subresource !== "" && call.method === "DELETE") throw methodNotAllowedError()
     if (subresource === "scale") return this.#scale(call)
     if (subresource === "token") return this.#token(call)
     switch (call.method) {
@@ -53,11 +59,11 @@ export class ResourceHandlers {
         requireVerb(call, name === "" ? "list" : "get")
         return name === "" ? this.#list(call) : this.#shown(call, 200, this.#resources.get(call.target))
       case "POST":
-        if (name !== "") throw methodNotAllowed()
+        if (name !== "") throw methodNotAllowedError()
         requireVerb(call, "create")
         return this.#create(call)
       case "PUT": {
-        if (name === "") throw methodNotAllowed()
+        if (name === "") throw methodNotAllowedError()
         requireVerb(call, "update")
         const body = parseObject(call.body, call.mediaType, kind.kind, kind.custom)
         return this.#written(
@@ -66,14 +72,14 @@ export class ResourceHandlers {
         )
       }
       case "PATCH":
-        if (name === "") throw methodNotAllowed()
+        if (name === "") throw methodNotAllowedError()
         requireVerb(call, "patch")
         return this.#written(call, this.#patch(call))
       case "DELETE":
         requireVerb(call, name === "" ? "deletecollection" : "delete")
         return name === "" ? this.#deleteCollection(call) : this.#delete(call)
       default:
-        throw methodNotAllowed()
+        throw methodNotAllowedError()
     }
   }
 
@@ -99,7 +105,7 @@ export class ResourceHandlers {
         kind.resource,
         typeof body === "object" && body !== null ? (body as JsonObject) : {},
       )
-      if (answer === undefined) throw methodNotAllowed()
+      if (answer === undefined) throw methodNotAllowedError()
       return { code: 201, body: answer }
     }
     return this.#shown(call, 201, this.#resources.create(call.target, body))
@@ -107,26 +113,26 @@ export class ResourceHandlers {
 
   #scale(call: ResourceRequest): ResourceResponse {
     const target = { ...call.target, subresource: "" }
-    const answered = (object: KubeObject): ResourceResponse => ({ code: 200, body: scaleOf(object) })
+    const answered = (object: KubeObject): ResourceResponse => ({ code: 200, body: toScale(object) })
     if (call.method === "GET" || call.method === "HEAD") return answered(this.#resources.get(target))
     const patches = call.method === "PATCH" && call.mediaType === "application/merge-patch+json"
-    if (!patches && call.method !== "PUT") throw methodNotAllowed()
+    if (!patches && call.method !== "PUT") throw methodNotAllowedError()
     const change = patches ? parsePatch(call.body) : parseObject(call.body, call.mediaType, "Scale", false)
     return answered(this.#resources.update(target, (old) => applyScale(old, change), { replace: false }).object)
   }
 
   #token(call: ResourceRequest): ResourceResponse {
-    if (call.method !== "POST") throw methodNotAllowed()
+    if (call.method !== "POST") throw methodNotAllowedError()
     const request = parseObject(call.body, call.mediaType, "TokenRequest", false)
     const account = this.#resources.get({ ...call.target, subresource: "" })
-    return { code: 201, body: tokenFor(account, isObject(request) ? request : {}, this.#nowMs()) }
+    return { code: 201, body: issueToken(account, isObject(request) ? request : {}, this.#nowMs()) }
   }
 
   #patch(call: ResourceRequest): ObjectWriteResult {
     const { target } = call
     const { kind } = target
     if (call.query.has("force") && call.mediaType !== "application/apply-patch+yaml")
-      throw invalidOptions("PatchOptions", [forbiddenField("force", "may not be specified for non-apply patch")])
+      throw invalidOptionsError("PatchOptions", [forbiddenField("force", "may not be specified for non-apply patch")])
     const change = (patch: (object: KubeObject, by: unknown) => unknown): ObjectWriteResult => {
       const by = parsePatch(call.body)
       return this.#resources.update(target, (old) => patch(old, by) as KubeObject, { replace: false })
@@ -135,21 +141,21 @@ export class ResourceHandlers {
       case "application/merge-patch+json":
         return change((old, by) => {
           if (typeof by !== "object" || by === null || Array.isArray(by)) {
-            throw badRequest("error decoding patch: the patch is not an object")
+            throw badRequestError("error decoding patch: the patch is not an object")
           }
-          return mergePatch(old, by)
+          return applyMergePatch(old, by)
         })
       case "application/json-patch+json":
-        return change(jsonPatch)
+        return change(applyJsonPatch)
       case "application/apply-patch+yaml":
         return this.#resources.apply(target, parseYamlText(call.body), call.query.get("force") === "true")
       case "application/strategic-merge-patch+json":
-        if (!kind.custom) return change((old, by) => strategicMergePatch(kind.schema, old, by))
+        if (!kind.custom) return change((old, by) => applyStrategicMergePatch(kind.schema, old, by))
         break
       default:
         break
     }
-    throw unsupportedMediaType([
+    throw unsupportedMediaTypeError([
       "application/json-patch+json",
       "application/merge-patch+json",
       ...(kind.custom ? [] : ["application/strategic-merge-patch+json"]),
@@ -173,7 +179,7 @@ export class ResourceHandlers {
       const apiVersion = `meta.k8s.io/${version}`
       return { code: 200, body: { kind: "PartialObjectMetadataList", apiVersion, metadata: result.metadata, items } }
     }
-    return { code: 200, body: listBody(kind, result) }
+    return { code: 200, body: buildListBody(kind, result) }
   }
 
   #delete(call: ResourceRequest): ResourceResponse {
@@ -197,10 +203,10 @@ export class ResourceHandlers {
     for (const { metadata } of result.items) {
       const one = { ...target, namespace: metadata.namespace ?? "", name: metadata.name ?? "" }
       // An earlier deletion may have cascaded to this object.
-      if (this.#store.get(keyOf(one)) !== undefined)
+      if (this.#store.get(toStoreKey(one)) !== undefined)
         this.#resources.delete({ ...one, dryRun: target.dryRun || options.dryRun }, {})
     }
-    return { code: 200, body: listBody(kind, result) }
+    return { code: 200, body: buildListBody(kind, result) }
   }
 
   #written(call: ResourceRequest, written: ObjectWriteResult): ResourceResponse {
@@ -219,22 +225,22 @@ export class ResourceHandlers {
 }
 
 function requireVerb(call: ResourceRequest, verb: string): void {
-  if (!call.target.kind.verbs.includes(verb)) throw methodNotAllowed()
+  if (!call.target.kind.verbs.includes(verb)) throw methodNotAllowedError()
 }
 
 function includeIn(query: URLSearchParams): IncludeObject {
   const text = query.get("includeObject") ?? ""
   if (text === "" || text === "Metadata") return "Metadata"
   if (text === "None" || text === "Object") return text
-  throw badRequest(`unrecognized includeObject value: ${JSON.stringify(text)}`)
+  throw badRequestError(`unrecognized includeObject value: ${JSON.stringify(text)}`)
 }
 
 function deleteOptions(call: ResourceRequest): DeleteOptions & { readonly dryRun: boolean } {
   if (call.body.length === 0) return { dryRun: false }
   const body = parseObject(call.body, call.mediaType, "DeleteOptions", false)
-  const uid = textAt(body, "preconditions", "uid")
-  const resourceVersion = textAt(body, "preconditions", "resourceVersion")
-  const dryRun = at(body, "dryRun")
+  const uid = getStringAt(body, "preconditions", "uid")
+  const resourceVersion = getStringAt(body, "preconditions", "resourceVersion")
+  const dryRun = getAtPath(body, "dryRun")
   return {
     ...(uid === "" ? {} : { uid }),
     ...(resourceVersion === "" ? {} : { resourceVersion }),

@@ -2,24 +2,24 @@ import { stringifyExactJson } from "../common/exact-json.ts"
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import { setTimeout as sleep } from "node:timers/promises"
 import { stringify as yamlText } from "yaml"
-import { ConnectionLost, mediaType, readBody } from "./body.ts"
-import { type Chaos, failureFor } from "./chaos.ts"
+import { ConnectionLost, parseMediaType, readBody } from "./body.ts"
+import { type FailureInjection, drawInjectedFailure } from "./chaos.ts"
 import { serveNonResourcePath } from "./documents.ts"
 import type { ResourceRequest, ResourceHandlers } from "./handlers.ts"
-import { negotiate } from "./negotiate.ts"
+import { negotiateFormat } from "./negotiate.ts"
 import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
-import { respond, respondText, warn } from "./respond.ts"
+import { respondJson, respondText, addWarningHeaders } from "./respond.ts"
 import { PageNotFound, resolveResourcePath } from "./routes.ts"
-import { ApiError, badRequest, invalidOptions, notSupported, tooManyRequests } from "./status.ts"
+import { ApiError, badRequestError, invalidOptionsError, unsupportedValue, tooManyRequestsError } from "./status.ts"
 import type { Store } from "./store.ts"
-import { isWatch, watch } from "./watch.ts"
+import { isWatch, serveWatch } from "./watch.ts"
 
 export interface HttpOptions {
   readonly store: Store
   readonly registry: KindRegistry
   readonly handlers: ResourceHandlers
-  readonly chaos: Chaos
+  readonly chaos: FailureInjection
   readonly random: () => number
   readonly bearerToken: string | undefined
   readonly bookmarkIntervalMs: number
@@ -71,11 +71,11 @@ export class ApiListener {
         respondText(response, 404, "404 page not found\n")
       } else if (error instanceof ApiError) {
         for (const [name, value] of Object.entries(error.headers)) response.setHeader(name, value)
-        respond(response, error.code, error.body)
+        respondJson(response, error.code, error.body)
       } else {
         this.counts.internalErrors++
         const text = error instanceof Error ? error.message : String(error)
-        respond(response, 500, new ApiError(500, "InternalError", `Internal error occurred: ${text}`).body)
+        respondJson(response, 500, new ApiError(500, "InternalError", `Internal error occurred: ${text}`).body)
       }
     }
   }
@@ -89,12 +89,12 @@ export class ApiListener {
     }
     const applies = chaos.applies(method, path)
     if (chaos.delayMs > 0 && applies) await sleep(chaos.delayMs)
-    const failure = failureFor(chaos, method, path, random)
+    const failure = drawInjectedFailure(chaos, method, path, random)
     if (failure === "reset") {
       request.socket.resetAndDestroy()
       return
     }
-    if (failure === "too-many-requests") throw tooManyRequests()
+    if (failure === "too-many-requests") throw tooManyRequestsError()
     if (failure === "internal-error") throw new ApiError(500, "InternalError", "Internal error occurred: injected")
     if (serveNonResourcePath(this.#options.registry, request, response, path, parts, query)) return
     if (parts[0] !== "api" && parts[0] !== "apis") throw new PageNotFound()
@@ -112,7 +112,7 @@ export class ApiListener {
     const { registry, handlers } = this.#options
     const found = resolveResourcePath(registry, parts)
     const watching = method === "GET" && found.name === "" && isWatch(query)
-    const wanted = negotiate(request.headers.accept)
+    const wanted = negotiateFormat(request.headers.accept)
     const warnings: string[] = []
     const { kind } = found
     if (kind.deprecationWarning !== undefined) warnings.push(kind.deprecationWarning)
@@ -120,19 +120,19 @@ export class ApiListener {
       method,
       target: {
         ...found,
-        manager: managerOf(request, query, mediaType(request.headers["content-type"])),
+        manager: managerOf(request, query, parseMediaType(request.headers["content-type"])),
         dryRun: dryRunIn(method, query),
         fieldValidation: fieldValidationIn(query),
         warnings,
       },
       query,
-      mediaType: mediaType(request.headers["content-type"]),
+      mediaType: parseMediaType(request.headers["content-type"]),
       body: method === "GET" || method === "HEAD" ? Buffer.alloc(0) : await readBody(request),
       wanted,
     }
     if (watching) {
       if (!kind.verbs.includes("watch")) throw new PageNotFound()
-      warn(response, warnings)
+      addWarningHeaders(response, warnings)
       this.#watch(call, response)
       return
     }
@@ -141,16 +141,16 @@ export class ApiListener {
       request.socket.resetAndDestroy()
       return
     }
-    warn(response, warnings)
+    addWarningHeaders(response, warnings)
     if (wanted.yaml) {
       response.setHeader("content-type", "application/yaml")
       respondText(response, answer.code, yamlText(answer.body))
-    } else respond(response, answer.code, answer.body)
+    } else respondJson(response, answer.code, answer.body)
   }
 
   #watch(call: ResourceRequest, response: ServerResponse): void {
     const { store, handlers, bookmarkIntervalMs, watchBufferBytes, maxWatches } = this.#options
-    if (this.#watches.size >= maxWatches) throw tooManyRequests()
+    if (this.#watches.size >= maxWatches) throw tooManyRequestsError()
     let stop: () => void = () => undefined
     let ended = false
     const end = () => {
@@ -181,7 +181,7 @@ export class ApiListener {
     this.#watches.add(end)
     response.on("close", end)
     try {
-      stop = watch({
+      stop = serveWatch({
         store,
         kind: call.target.kind,
         namespace: call.target.namespace,
@@ -217,7 +217,7 @@ function parseUrl(text: string): { path: string; parts: readonly string[]; query
     const parts = url.pathname.split("/").filter((part) => part !== "")
     return { path: url.pathname, parts: parts.map(decodeURIComponent), query: url.searchParams }
   } catch {
-    throw badRequest("the URL cannot be parsed")
+    throw badRequestError("the URL cannot be parsed")
   }
 }
 
@@ -237,7 +237,7 @@ const optionsOf: Readonly<Record<string, string>> = {
 function dryRunIn(method: string, query: URLSearchParams): boolean {
   const requested = query.getAll("dryRun").filter((value) => value !== "")
   if (requested.some((value) => value !== "All") && Object.hasOwn(optionsOf, method))
-    throw invalidOptions(optionsOf[method] ?? "", [notSupported("dryRun", requested, ["All"])])
+    throw invalidOptionsError(optionsOf[method] ?? "", [unsupportedValue("dryRun", requested, ["All"])])
   return requested.length > 0
 }
 
@@ -245,7 +245,7 @@ function fieldValidationIn(query: URLSearchParams): "Strict" | "Warn" | "Ignore"
   const text = query.get("fieldValidation") ?? ""
   if (text === "") return "Warn"
   if (text === "Strict" || text === "Warn" || text === "Ignore") return text
-  throw badRequest(
+  throw badRequestError(
     `fieldValidation: Unsupported value: ${JSON.stringify(text)}: supported values: "Ignore", "Strict", "Warn"`,
   )
 }

@@ -1,5 +1,5 @@
 import { addToCache } from "./cache.ts"
-import { get, isObject } from "./object.ts"
+import { getField, isObject } from "./object.ts"
 
 type Step =
   | { readonly kind: "field"; readonly name: string }
@@ -13,7 +13,7 @@ const parsed = new Map<string, readonly Step[] | undefined>()
  * Evaluates the subset of JSONPath that printer columns use: `.a.b`, `['a.b']`, `[0]`, `[*]`, `[?(@.type=="Ready")]`. Any other
  * expression matches nothing.
  */
-export function jsonPath(expression: string, root: unknown): unknown[] {
+export function evaluateJsonPath(expression: string, root: unknown): unknown[] {
   if (!parsed.has(expression)) addToCache(parsed, expression, parse(expression))
   const steps = parsed.get(expression)
   return steps === undefined ? [] : follow(steps, root)
@@ -28,7 +28,7 @@ function follow(steps: readonly Step[], root: unknown): unknown[] {
 function take(step: Step, value: unknown): unknown[] {
   switch (step.kind) {
     case "field":
-      return isObject(value) ? [get(value, step.name)] : []
+      return isObject(value) ? [getField(value, step.name)] : []
     case "index":
       return Array.isArray(value) ? [value.at(step.index)] : []
     case "all":

@@ -1,8 +1,8 @@
 import { toServedVersion } from "./forms.ts"
-import { apiVersionOf, type ServedKind } from "./kinds/kind.ts"
+import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
 import { isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
-import { fieldSelector, labelSelector, type ObjectPredicate } from "./selectors.ts"
-import { badRequest, expired, forbiddenField, invalidOptions, tooLargeVersion } from "./status.ts"
+import { parseFieldSelector, parseLabelSelector, type ObjectPredicate } from "./selectors.ts"
+import { badRequestError, expiredError, forbiddenField, invalidOptionsError, tooLargeVersionError } from "./status.ts"
 import type { Store } from "./store.ts"
 
 export interface ListResult {
@@ -12,8 +12,8 @@ export interface ListResult {
 
 /** Parses the label and field selectors of a request into a predicate on stored objects. */
 export function parseSelectors(kind: ServedKind, query: URLSearchParams): ObjectPredicate {
-  const labels = labelSelector(query.get("labelSelector") ?? "")
-  const fields = fieldSelector(kind, query.get("fieldSelector") ?? "")
+  const labels = parseLabelSelector(query.get("labelSelector") ?? "")
+  const fields = parseFieldSelector(kind, query.get("fieldSelector") ?? "")
   return (object) => labels(object) && fields(object)
 }
 
@@ -25,7 +25,7 @@ export function parseResourceVersion(query: URLSearchParams): number | undefined
   const text = query.get("resourceVersion") ?? ""
   if (text === "") return undefined
   if (!/^\d{1,15}$/.test(text)) {
-    throw badRequest(
+    throw badRequestError(
       `invalid resource version: resourceVersion: Invalid value: ${JSON.stringify(text)}: strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`,
     )
   }
@@ -48,7 +48,7 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
       ? store.list(kind.storageKey, namespace)
       : store.listAt(kind.storageKey, namespace, revision)
   if (all === undefined) {
-    throw expired(
+    throw expiredError(
       token === ""
         ? `The resourceVersion for the provided list is too old.`
         : "The provided continue parameter is too old to display a consistent list result. You must start a new list without the continue parameter.",
@@ -70,15 +70,16 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
 }
 
 /** Builds a list response. Items of built-in kinds omit `apiVersion` and `kind`. */
-export function listBody(kind: ServedKind, result: ListResult): JsonObject {
+export function buildListBody(kind: ServedKind, result: ListResult): JsonObject {
   const items = kind.custom ? result.items : result.items.map((object) => omit(object, "apiVersion", "kind"))
-  return { kind: kind.listKind, apiVersion: apiVersionOf(kind), metadata: result.metadata, items }
+  return { kind: kind.listKind, apiVersion: getApiVersion(kind), metadata: result.metadata, items }
 }
 
 function limitIn(query: URLSearchParams): number {
   const text = query.get("limit") ?? ""
   if (text === "") return 0
-  if (!/^\d{1,9}$/.test(text)) throw badRequest(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`)
+  if (!/^\d{1,9}$/.test(text))
+    throw badRequestError(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`)
   return Number(text)
 }
 
@@ -87,10 +88,10 @@ function exactVersion(store: Store, query: URLSearchParams): number | undefined 
   const version = parseResourceVersion(query)
   if (version === undefined && query.has("resourceVersionMatch")) {
     const text = "resourceVersionMatch is forbidden unless resourceVersion is provided"
-    throw invalidOptions("ListOptions", [forbiddenField("resourceVersionMatch", text)])
+    throw invalidOptionsError("ListOptions", [forbiddenField("resourceVersionMatch", text)])
   }
   if (version === undefined || version === 0) return undefined
-  if (version > store.revision) throw tooLargeVersion(version, store.revision)
+  if (version > store.revision) throw tooLargeVersionError(version, store.revision)
   return query.get("resourceVersionMatch") === "Exact" ? version : undefined
 }
 
@@ -112,5 +113,5 @@ function decodeToken(text: string): { revision: number; after: string } {
   } catch {
     // The error below covers invalid JSON too.
   }
-  throw badRequest(`continue key is not valid: ${JSON.stringify(text.slice(0, 100))}`)
+  throw badRequestError(`continue key is not valid: ${JSON.stringify(text.slice(0, 100))}`)
 }

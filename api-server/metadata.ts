@@ -2,9 +2,9 @@ import type { ServedKind } from "./kinds/kind.ts"
 import { validateObjectName } from "./names.ts"
 import { type StatusCause, isObject, type KubeObject, type Metadata } from "./object.ts"
 import { findTypeError } from "./schema/decode.ts"
-import { dropZeros } from "./schema/prune.ts"
+import { dropZeroValues } from "./schema/prune.ts"
 import { metadataSchema } from "./schema/shape.ts"
-import { badRequest, invalidValue, required } from "./status.ts"
+import { badRequestError, invalidValue, requiredField } from "./status.ts"
 
 // Decodes and validates ObjectMeta.
 
@@ -18,10 +18,12 @@ export function decodeMetadata(object: KubeObject): Metadata {
   const raw: unknown = object.metadata ?? {}
   const error = findTypeError(metadataSchema, raw, "ObjectMeta") ?? (isObject(raw) ? nullEntry(raw) : undefined)
   if (error !== undefined || !isObject(raw)) {
-    throw badRequest(`${object.kind} in version "${object.apiVersion}" cannot be handled as a ${object.kind}: ${error}`)
+    throw badRequestError(
+      `${object.kind} in version "${object.apiVersion}" cannot be handled as a ${object.kind}: ${error}`,
+    )
   }
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(metadataSchema.properties ?? {}, key))
-  const metadata = dropZeros(metadataSchema, Object.fromEntries(known)) as Metadata
+  const metadata = dropZeroValues(metadataSchema, Object.fromEntries(known)) as Metadata
   const managed = raw["managedFields"]
   // A single empty entry resets `managedFields`. Keep it until ownership is computed.
   if (Array.isArray(managed) && managed.length > 0) metadata.managedFields ??= []
@@ -49,14 +51,14 @@ export function validateMetadata(kind: ServedKind, metadata: Metadata): StatusCa
   const { name = "", generateName = "", labels = {}, annotations = {}, finalizers = [] } = metadata
   const generateNameError = generateName === "" ? undefined : validateObjectName(kind.rules.names, generateName, true)
   if (generateNameError !== undefined) out.push(invalidValue("metadata.generateName", generateName, generateNameError))
-  if (name === "") out.push(required("metadata.name", "name or generateName is required"))
+  if (name === "") out.push(requiredField("metadata.name", "name or generateName is required"))
   else if (generateNameError === undefined) {
     const error = validateObjectName(kind.rules.names, name, false)
     if (error !== undefined) out.push(invalidValue("metadata.name", name, error))
   }
   for (const [key, value] of Object.entries(labels)) {
     if (!isQualified(key)) out.push(invalidValue("metadata.labels", key, nameText))
-    const error = validateLabelValue(value)
+    const error = validateMetadataLabelValue(value)
     if (error !== undefined) out.push(invalidValue("metadata.labels", value, error))
   }
   let bytes = 0
@@ -77,7 +79,7 @@ export function validateMetadata(kind: ServedKind, metadata: Metadata): StatusCa
 /** Returns the error for an invalid qualified name, such as a label key, or undefined. */
 export const validateQualifiedName = (key: string): string | undefined => (isQualified(key) ? undefined : nameText)
 
-export function validateLabelValue(value: string): string | undefined {
+export function validateMetadataLabelValue(value: string): string | undefined {
   if (value.length > 63) return "must be no more than 63 characters"
   return labelValue.test(value) ? undefined : labelValueText
 }

@@ -41,12 +41,12 @@ export function validateObjectName(form: KindRules["names"], name: string, prefi
 const letters = "bcdfghjklmnpqrstvwxz2456789"
 
 /** Appends five random characters to `generateName`. The result has at most 63 characters. */
-export function generatedName(base: string): string {
+export function generateName(base: string): string {
   const suffix = [...randomBytes(5)].map((byte) => letters[byte % letters.length]).join("")
   return `${base.slice(0, 58)}${suffix}`
 }
 
 /** Computes the `storageVersionHash` of a discovery document. */
-export function storageVersionHash(group: string, version: string, kind: string): string {
+export function computeStorageVersionHash(group: string, version: string, kind: string): string {
   return createHash("sha256").update(`${group}/${version}/${kind}`).digest().subarray(0, 8).toString("base64")
 }

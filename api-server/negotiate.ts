@@ -1,4 +1,4 @@
-import { notAcceptable } from "./status.ts"
+import { notAcceptableError } from "./status.ts"
 
 /** The negotiated representation and encoding of a response. */
 export interface ResponseFormat {
@@ -14,7 +14,7 @@ const transforms = ["Table", "PartialObjectMetadata", "PartialObjectMetadataList
  * Returns the first supported format in an Accept header. Responses never use protobuf.
  * @throws {ApiError} 406 if none is supported.
  */
-export function negotiate(accept: string | undefined, offersDiscovery = false): ResponseFormat {
+export function negotiateFormat(accept: string | undefined, offersDiscovery = false): ResponseFormat {
   if (accept === undefined || accept.trim() === "") return plain
   for (const clause of accept.split(",").slice(0, 50)) {
     const [type = "", ...rest] = clause.split(";").map((part) => part.trim())
@@ -30,5 +30,5 @@ export function negotiate(accept: string | undefined, offersDiscovery = false): 
       if (version === "v1" || version === "v1beta1") return { as: transform, version, yaml }
     }
   }
-  throw notAcceptable(["application/json", "application/yaml"])
+  throw notAcceptableError(["application/json", "application/yaml"])
 }

@@ -45,60 +45,64 @@ export function isObject(value: unknown): value is JsonObject {
 }
 
 /** Returns a deep copy of JSON data. Stored objects are shared between readers and must not be mutated. */
-export function copy<T>(value: T): T {
-  if (Array.isArray(value)) return value.map((item: unknown) => copy(item)) as T
+export function cloneJson<T>(value: T): T {
+  if (Array.isArray(value)) return value.map((item: unknown) => cloneJson(item)) as T
   if (!isObject(value)) return value
   const result: JsonObject = {}
-  for (const [key, item] of Object.entries(value)) set(result, key, copy(item))
+  for (const [key, item] of Object.entries(value)) setField(result, key, cloneJson(item))
   return result as T
 }
 
 /** Sets an own property. It is safe for `__proto__`. */
-export function set(target: JsonObject, key: string, value: unknown): void {
+export function setField(target: JsonObject, key: string, value: unknown): void {
   if (key === "__proto__") {
     Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true })
   } else target[key] = value
 }
 
-export function get(target: JsonObject, key: string): unknown {
+export function getField(target: JsonObject, key: string): unknown {
   return Object.hasOwn(target, key) ? target[key] : undefined
 }
 
 /** Compares JSON data. Key order is ignored, and an undefined field counts as absent. */
-export function equal(a: unknown, b: unknown): boolean {
+export function isJsonEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true
   if (Array.isArray(a) || Array.isArray(b)) {
-    return Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, i) => equal(item, b[i]))
+    return (
+      Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, i) => isJsonEqual(item, b[i]))
+    )
   }
   if (!isObject(a) || !isObject(b)) return false
   const keysOfA = Object.keys(a).filter((key) => a[key] !== undefined)
   const keysOfB = Object.keys(b).filter((key) => b[key] !== undefined)
-  return keysOfA.length === keysOfB.length && keysOfA.every((key) => Object.hasOwn(b, key) && equal(a[key], b[key]))
+  return (
+    keysOfA.length === keysOfB.length && keysOfA.every((key) => Object.hasOwn(b, key) && isJsonEqual(a[key], b[key]))
+  )
 }
 
 /** Returns the value at a path, or undefined if the path does not exist. */
-export function at(value: unknown, ...path: readonly (string | number)[]): unknown {
+export function getAtPath(value: unknown, ...path: readonly (string | number)[]): unknown {
   let current = value
   for (const step of path) {
     if (Array.isArray(current)) current = current[Number(step)]
-    else if (isObject(current)) current = get(current, String(step))
+    else if (isObject(current)) current = getField(current, String(step))
     else return undefined
   }
   return current
 }
 
-export function textAt(value: unknown, ...path: readonly (string | number)[]): string {
-  const found = at(value, ...path)
+export function getStringAt(value: unknown, ...path: readonly (string | number)[]): string {
+  const found = getAtPath(value, ...path)
   return typeof found === "string" ? found : ""
 }
 
-export function listAt(value: unknown, ...path: readonly (string | number)[]): unknown[] {
-  const found = at(value, ...path)
+export function getArrayAt(value: unknown, ...path: readonly (string | number)[]): unknown[] {
+  const found = getAtPath(value, ...path)
   return Array.isArray(found) ? found : []
 }
 
 /** Formats a value for messages and columns: a scalar as text, anything else as JSON. */
-export function display(value: unknown): string {
+export function formatValue(value: unknown): string {
   if (typeof value === "string") return value
   return typeof value === "object" && value !== null ? stringifyExactJson(value) : `${value as number}`
 }

@@ -7,7 +7,7 @@ const title = "Kubernetes"
 const version = "v1.36.2"
 
 /** Encodes the document as gnostic protobuf if the client accepts that, and as JSON otherwise. */
-export function openApiV2(
+export function buildOpenApiV2(
   registry: KindRegistry,
   accept: string | undefined,
 ): { readonly type: string; readonly bytes: Uint8Array } {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Schema } from "./definition.ts"
-import { type ServedKind, apiVersionOf } from "./kinds/kind.ts"
+import type { OpenApiSchema } from "./definition.ts"
+import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
 
@@ -12,12 +12,12 @@ function pathOf(kind: ServedKind): string {
   return kind.group === "" ? `api/${kind.version}` : `apis/${kind.group}/${kind.version}`
 }
 
-export function openApiIndex(registry: KindRegistry): JsonObject {
+export function buildOpenApiIndex(registry: KindRegistry): JsonObject {
   const paths = [...new Set(registry.kinds.map(pathOf))]
   return {
     paths: Object.fromEntries(
       paths.map((path) => {
-        const text = JSON.stringify(openApiDocument(registry, path.split("/")))
+        const text = JSON.stringify(buildOpenApiDocument(registry, path.split("/")))
         const hash = createHash("sha512").update(text).digest("hex").toUpperCase()
         return [path, { serverRelativeURL: `/openapi/v3/${path}?hash=${hash}` }]
       }),
@@ -26,7 +26,7 @@ export function openApiIndex(registry: KindRegistry): JsonObject {
 }
 
 /** Builds the document for a path such as `["apis", "metallb.io", "v1beta1"]`. Returns undefined if it is not served. */
-export function openApiDocument(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
+export function buildOpenApiDocument(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
   const wanted = path.join("/")
   const kinds = registry.kinds.filter((kind) => pathOf(kind) === wanted)
   if (kinds.length === 0) return undefined
@@ -77,12 +77,12 @@ function schemaOf(kind: ServedKind): JsonObject {
   const shown = kind.schema === undefined ? openSchema : kind.schema
   return {
     ...published(shown),
-    description: shown.description ?? `${kind.kind} of ${apiVersionOf(kind)}.`,
+    description: shown.description ?? `${kind.kind} of ${getApiVersion(kind)}.`,
     "x-kubernetes-group-version-kind": [gvk(kind)],
   }
 }
 
-const openSchema: Schema = {
+const openSchema: OpenApiSchema = {
   type: "object",
   properties: {
     apiVersion: { type: "string" },
@@ -94,7 +94,7 @@ const openSchema: Schema = {
 }
 
 /** Returns the schema without its patch extensions. */
-function published(schema: Schema): JsonObject {
+function published(schema: OpenApiSchema): JsonObject {
   const {
     properties,
     items,

@@ -23,7 +23,7 @@ let read: Messages | undefined
  * Returns the protobuf field numbers of the built-in kinds. `protobuf-messages.txt` was generated from Kubernetes' Go
  * types.
  */
-export function protobufMessages(): Messages {
+export function loadProtobufMessages(): Messages {
   read ??= parse(readFileSync(new URL("./protobuf-messages.txt", import.meta.url), "utf8"))
   return read
 }

@@ -1,6 +1,6 @@
-import { badRequest, unsupportedMediaType } from "./status.ts"
-import { type JsonObject, set } from "./object.ts"
-import { type ProtobufMessage, protobufMessages } from "./protobuf-messages.ts"
+import { badRequestError, unsupportedMediaTypeError } from "./status.ts"
+import { type JsonObject, setField } from "./object.ts"
+import { type ProtobufMessage, loadProtobufMessages } from "./protobuf-messages.ts"
 
 // Decodes Kubernetes' protobuf encoding. kubectl sends it for commands such as `create namespace`, and accepts JSON responses.
 // The envelope is `k8s\0` and a runtime.Unknown with the fields 1 TypeMeta (1 apiVersion, 2 kind) and 2 raw bytes.
@@ -12,7 +12,7 @@ const MAGIC = Buffer.from("k8s\0")
  * @throws {ApiError} 400 if it is malformed, or 415 for an unknown kind.
  */
 export function decodeProtobuf(bytes: Buffer): JsonObject {
-  if (!bytes.subarray(0, 4).equals(MAGIC)) throw badRequest("the body is not in Kubernetes' protobuf encoding")
+  if (!bytes.subarray(0, 4).equals(MAGIC)) throw badRequestError("the body is not in Kubernetes' protobuf encoding")
   let apiVersion = ""
   let kind = ""
   let raw: Uint8Array = new Uint8Array()
@@ -25,11 +25,11 @@ export function decodeProtobuf(bytes: Buffer): JsonObject {
       if (inner.number === 2) kind = textOf(inner.value)
     }
   }
-  const { kinds, fields } = protobufMessages()
+  const { kinds, fields } = loadProtobufMessages()
   // Clients send DeleteOptions with varying API versions.
   const name = kind === "DeleteOptions" ? "meta/v1.DeleteOptions" : (kinds.get(`${apiVersion} ${kind}`) ?? "")
   const message = fields.get(name)
-  if (message === undefined) throw unsupportedMediaType(["application/json", "application/yaml"])
+  if (message === undefined) throw unsupportedMediaTypeError(["application/json", "application/yaml"])
   return { apiVersion, kind, ...decodeMessage(message, raw, 0) }
 }
 
@@ -48,7 +48,7 @@ function* fieldsOf(bytes: Uint8Array): Generator<WireField> {
       result |= BigInt(byte & 0x7f) << shift
       if (byte < 0x80) return BigInt.asIntN(64, result)
     }
-    throw badRequest("protobuf: a number is too long")
+    throw badRequestError("protobuf: a number is too long")
   }
   const take = (length: number): Uint8Array => {
     if (length < 0 || position + length > bytes.length) throw truncated()
@@ -72,13 +72,13 @@ function* fieldsOf(bytes: Uint8Array): Generator<WireField> {
         yield { number, value: take(4) }
         break
       default:
-        throw badRequest("protobuf: unknown wire type")
+        throw badRequestError("protobuf: unknown wire type")
     }
   }
 }
 
 function truncated(): Error {
-  return badRequest("protobuf: unexpected end of the message")
+  return badRequestError("protobuf: unexpected end of the message")
 }
 
 function textOf(bytes: Uint8Array): string {
@@ -86,7 +86,7 @@ function textOf(bytes: Uint8Array): string {
 }
 
 function decodeMessage(message: ProtobufMessage, bytes: Uint8Array, depth: number): JsonObject {
-  if (depth > 20) throw badRequest("protobuf: messages are nested too deep")
+  if (depth > 20) throw badRequestError("protobuf: messages are nested too deep")
   const result: JsonObject = {}
   for (const { number, value } of fieldsOf(bytes)) {
     const field = message.get(number)
@@ -95,13 +95,13 @@ function decodeMessage(message: ProtobufMessage, bytes: Uint8Array, depth: numbe
     if (type.startsWith("map:")) {
       const entry = mapEntry(type.slice("map:".length), value, depth)
       const map = (result[name] ??= {}) as JsonObject
-      set(map, entry.key, entry.value)
+      setField(map, entry.key, entry.value)
       continue
     }
     const decoded = decodeValue(type, value, depth)
     if (many) result[name] = [...((result[name] as unknown[] | undefined) ?? []), decoded]
     else if (name === "") Object.assign(result, decoded)
-    else if (!(optional && (decoded === "" || decoded === 0 || decoded === false))) set(result, name, decoded)
+    else if (!(optional && (decoded === "" || decoded === 0 || decoded === false))) setField(result, name, decoded)
   }
   return result
 }
@@ -142,8 +142,8 @@ function decodeValue(type: string, value: bigint | Uint8Array, depth: number): u
     case "raw":
       return jsonOf(innerText(value))
     default: {
-      const message = protobufMessages().fields.get(type)
-      if (message === undefined) throw badRequest("protobuf: a field has the wrong wire type")
+      const message = loadProtobufMessages().fields.get(type)
+      if (message === undefined) throw badRequestError("protobuf: a field has the wrong wire type")
       return decodeMessage(message, value, depth + 1)
     }
   }
@@ -160,7 +160,7 @@ function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    throw badRequest("protobuf: an embedded object is not JSON")
+    throw badRequestError("protobuf: an embedded object is not JSON")
   }
 }
 

@@ -1,7 +1,7 @@
 import type { ResourceDefinition } from "./definition.ts"
 import type { ServedKind } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
-import { type Conversion, customKinds } from "./kinds/custom.ts"
+import { type Conversion, createCustomKinds } from "./kinds/custom.ts"
 
 /** The resources that are served now: the built-in ones, and one set per registered definition. */
 export class KindRegistry {
@@ -41,7 +41,7 @@ export class KindRegistry {
 
   define(definition: ResourceDefinition): readonly ServedKind[] {
     const name = `${definition.spec.names.plural}.${definition.spec.group}`
-    const kinds = customKinds(definition, this.#conversions[name])
+    const kinds = createCustomKinds(definition, this.#conversions[name])
     this.#custom.set(name, kinds)
     this.#index()
     return kinds

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto"
-import { validateObject, decodeBody, normalize } from "./admission.ts"
-import { type DeleteOptions, Deletion } from "./deletion.ts"
+import { validateObject, decodeBody, normalizeObject } from "./admission.ts"
+import { type DeleteOptions, ObjectDeleter } from "./deletion.ts"
 import { serverSideApply, updateManagedFields, type FieldWrite } from "./fields/managers.ts"
 import {
   bumpGeneration,
@@ -10,22 +10,22 @@ import {
   isNoOpUpdate,
   withManagedFields,
 } from "./forms.ts"
-import { apiVersionOf, type ServedKind } from "./kinds/kind.ts"
+import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
 import { copyImmutableMetadata } from "./metadata.ts"
-import { generatedName } from "./names.ts"
-import { at, copy, type ObjectKey, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
+import { generateName } from "./names.ts"
+import { getAtPath, cloneJson, type ObjectKey, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
 import {
-  alreadyExists,
+  alreadyExistsError,
   ApiError,
-  badRequest,
-  conflict,
-  forbidden,
-  invalid,
-  invalidOptions,
+  badRequestError,
+  conflictError,
+  forbiddenError,
+  invalidObjectError,
+  invalidOptionsError,
   invalidValue,
-  MODIFIED,
-  notFound,
-  required,
+  objectModifiedMessage,
+  notFoundError,
+  requiredField,
 } from "./status.ts"
 import type { Store } from "./store.ts"
 
@@ -50,30 +50,35 @@ export interface ObjectWriteResult {
 }
 
 /** Reads and writes objects by the rules that all kinds share. All methods are synchronous, so requests cannot race. */
-export class Resources {
-  readonly deletion: Deletion
+export class ResourceStore {
+  readonly deletion: ObjectDeleter
   readonly #store: Store
   readonly #nowMs: () => number
 
   constructor(store: Store, nowMs: () => number) {
     this.#store = store
     this.#nowMs = nowMs
-    this.deletion = new Deletion(store, nowMs)
+    this.deletion = new ObjectDeleter(store, nowMs)
   }
 
   get(target: RequestTarget): KubeObject {
-    const object = this.#store.get(keyOf(target))
-    if (object === undefined) throw notFound(target.kind, target.name)
+    const object = this.#store.get(toStoreKey(target))
+    if (object === undefined) throw notFoundError(target.kind, target.name)
     return toServedVersion(target.kind, object)
   }
 
   create(target: RequestTarget, body: unknown): KubeObject {
     const { kind } = target
     const decoded = decodeBody(kind, body)
-    const { object, unknown } = normalize(kind, decoded)
+    const { object, unknown } = normalizeObject(kind, decoded)
     this.#report(target, unknown, undefined)
     this.#checkNamespace(target, object)
-    const nothing: KubeObject = { ...copy(kind.empty), apiVersion: object.apiVersion, kind: object.kind, metadata: {} }
+    const nothing: KubeObject = {
+      ...cloneJson(kind.empty),
+      apiVersion: object.apiVersion,
+      kind: object.kind,
+      metadata: {},
+    }
     const managed = updateManagedFields(nothing, object, this.#write(target))
     return this.#insert(target, object, managed)
   }
@@ -81,17 +86,17 @@ export class Resources {
   /** Replaces or patches. `change` gets a copy of the present object in the request's version. */
   update(target: RequestTarget, change: ObjectMutation, options: { readonly replace: boolean }): ObjectWriteResult {
     const { kind } = target
-    const stored = this.#store.get(keyOf(target))
+    const stored = this.#store.get(toStoreKey(target))
     if (stored === undefined) {
-      if (!options.replace || kind.rules.createOnUpdate !== true) throw notFound(kind, target.name)
+      if (!options.replace || kind.rules.createOnUpdate !== true) throw notFoundError(kind, target.name)
       return { object: this.create({ ...target, subresource: "" }, change({} as KubeObject)), created: true }
     }
     const old = toServedVersion(kind, stored)
-    const { object, unknown } = normalize(kind, decodeBody(kind, change(copy(old))))
+    const { object, unknown } = normalizeObject(kind, decodeBody(kind, change(cloneJson(old))))
     this.#report(target, unknown, options.replace ? undefined : object)
     this.#checkIdentity(target, object, old, options.replace)
     copyImmutableMetadata(object.metadata, old.metadata)
-    const base = { ...copy(kind.empty), ...old }
+    const base = { ...cloneJson(kind.empty), ...old }
     const managedFields = updateManagedFields(base, object, this.#write(target))
     return { object: this.#replace(target, stored, old, withManagedFields(object, managedFields)), created: false }
   }
@@ -100,38 +105,39 @@ export class Resources {
   apply(target: RequestTarget, body: unknown, force: boolean): ObjectWriteResult {
     const { kind } = target
     if (target.manager === "") {
-      throw invalidOptions("PatchOptions", [required("fieldManager", "is required for apply patch")])
+      throw invalidOptionsError("PatchOptions", [requiredField("fieldManager", "is required for apply patch")])
     }
     const decoded = decodeBody(kind, body)
-    if (at(decoded, "metadata", "managedFields") !== undefined) throw badRequest("metadata.managedFields must be nil")
-    const checked = normalize(kind, decoded, { complete: false })
+    if (getAtPath(decoded, "metadata", "managedFields") !== undefined)
+      throw badRequestError("metadata.managedFields must be nil")
+    const checked = normalizeObject(kind, decoded, { complete: false })
     const applied = checked.object
     applied.metadata.name ??= target.name
     this.#matchUrl(target, applied)
     this.#report(target, checked.unknown, applied)
-    const stored = this.#store.get(keyOf(target))
+    const stored = this.#store.get(toStoreKey(target))
     const write = this.#write(target)
     if (stored === undefined) {
-      if (target.subresource !== "") throw notFound(kind, target.name)
+      if (target.subresource !== "") throw notFoundError(kind, target.name)
       const nothing: KubeObject = {
-        ...copy(kind.empty),
+        ...cloneJson(kind.empty),
         apiVersion: applied.apiVersion,
         kind: applied.kind,
         metadata: {},
       }
       const merged = serverSideApply(nothing, applied, write, force)
-      const { object } = normalize(kind, merged)
+      const { object } = normalizeObject(kind, merged)
       this.#checkNamespace(target, object)
       return { object: this.#insert(target, object, merged.metadata.managedFields ?? []), created: true }
     }
     const old = toServedVersion(kind, stored)
-    const base = { ...copy(kind.empty), ...old }
+    const base = { ...cloneJson(kind.empty), ...old }
     const { resourceVersion: requestedVersion } = applied.metadata
     if (requestedVersion !== undefined && requestedVersion !== old.metadata.resourceVersion)
-      throw conflict(kind, target.name, MODIFIED)
+      throw conflictError(kind, target.name, objectModifiedMessage)
     const merged = serverSideApply(base, applied, write, force)
     if (target.manager === "kubectl") refreshLastApplied(merged, body)
-    const { object } = normalize(kind, merged)
+    const { object } = normalizeObject(kind, merged)
     this.#checkIdentity(target, object, old, false)
     copyImmutableMetadata(object.metadata, old.metadata)
     const managed = merged.metadata.managedFields ?? []
@@ -139,7 +145,7 @@ export class Resources {
   }
 
   delete(target: RequestTarget, options: DeleteOptions): { readonly object: KubeObject; readonly isRemoved: boolean } {
-    const result = this.deletion.delete(target.kind, keyOf(target), options, target.dryRun)
+    const result = this.deletion.delete(target.kind, toStoreKey(target), options, target.dryRun)
     return { ...result, object: toServedVersion(target.kind, result.object) }
   }
 
@@ -147,7 +153,7 @@ export class Resources {
     const { kind } = target
     const { metadata } = object
     if (metadata.resourceVersion !== undefined) {
-      throw badRequest("resourceVersion should not be set on objects to be created")
+      throw badRequestError("resourceVersion should not be set on objects to be created")
     }
     if (metadata.name === undefined && metadata.generateName !== undefined) {
       metadata.name = this.#freeName(target, metadata.generateName)
@@ -163,14 +169,14 @@ export class Resources {
     const ready = toStorageVersion(kind, withManagedFields(object, managed), (working) => {
       kind.rules.prepare?.(working, undefined, target.subresource)
       const causes = validateObject(kind, working, undefined, "")
-      if (causes.length > 0) throw invalid(kind, metadata.name ?? "", causes)
+      if (causes.length > 0) throw invalidObjectError(kind, metadata.name ?? "", causes)
     })
     const name = metadata.name ?? ""
     const key: ObjectKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
-    if (this.#store.get(key) !== undefined) throw alreadyExists(kind, name)
+    if (this.#store.get(key) !== undefined) throw alreadyExistsError(kind, name)
     if (this.#store.full) throw new ApiError(507, "InsufficientStorage", "the store has reached its object limit")
     const refused = kind.rules.allocate?.(ready, undefined) ?? []
-    if (refused.length > 0) throw invalid(kind, name, refused)
+    if (refused.length > 0) throw invalidObjectError(kind, name, refused)
     return toServedVersion(kind, target.dryRun ? ready : this.#store.put(key, ready))
   }
 
@@ -181,21 +187,21 @@ export class Resources {
       const before = early ? stored : old
       kind.rules.prepare?.(working, before, target.subresource)
       const causes = validateObject(kind, working, before, target.subresource)
-      if (causes.length > 0) throw invalid(kind, name, causes)
+      if (causes.length > 0) throw invalidObjectError(kind, name, causes)
       bumpGeneration(kind, working, before)
     })
     if (target.subresource === "") {
       const refused = kind.rules.allocate?.(ready, stored) ?? []
-      if (refused.length > 0) throw invalid(kind, name, refused)
+      if (refused.length > 0) throw invalidObjectError(kind, name, refused)
     }
     ready.metadata.resourceVersion = stored.metadata.resourceVersion ?? ""
     if (isNoOpUpdate(ready, stored)) return toServedVersion(kind, stored)
     if (target.dryRun) return toServedVersion(kind, ready)
     if (ready.metadata.deletionTimestamp !== undefined && !this.deletion.held(kind, ready)) {
-      this.#store.remove(keyOf(target), ready)
+      this.#store.remove(toStoreKey(target), ready)
       return toServedVersion(kind, ready)
     }
-    const written = this.#store.put(keyOf(target), ready)
+    const written = this.#store.put(toStoreKey(target), ready)
     return toServedVersion(kind, written)
   }
 
@@ -203,31 +209,34 @@ export class Resources {
     const { kind, name } = target
     const { metadata } = object
     if (metadata.name === undefined && replace) {
-      throw badRequest(`the name of the object (based on URL) was undeterminable: name must be provided`)
+      throw badRequestError(`the name of the object (based on URL) was undeterminable: name must be provided`)
     }
     this.#matchUrl(target, object)
     if (metadata.uid !== undefined && metadata.uid !== old.metadata.uid) {
       const fixed = invalidValue("metadata.uid", metadata.uid, "field is immutable")
-      if (!replace) throw invalid(kind, name, [fixed, fixed])
+      if (!replace) throw invalidObjectError(kind, name, [fixed, fixed])
       const message = `Precondition failed: UID in precondition: ${metadata.uid}, UID in object meta: ${old.metadata.uid}`
-      throw conflict(kind, name, message)
+      throw conflictError(kind, name, message)
     }
     if (metadata.resourceVersion === undefined) {
       if (replace && kind.rules.versionedUpdate === true) {
-        throw invalid(
+        throw invalidObjectError(
           kind,
           name,
           [invalidValue("metadata.resourceVersion", 0, "must be specified for an update")],
           "resource",
         )
       }
-    } else if (metadata.resourceVersion !== old.metadata.resourceVersion) throw conflict(kind, name, MODIFIED)
+    } else if (metadata.resourceVersion !== old.metadata.resourceVersion)
+      throw conflictError(kind, name, objectModifiedMessage)
   }
 
   #matchUrl(target: RequestTarget, object: KubeObject): void {
     const { metadata } = object
     if (metadata.name !== undefined && metadata.name !== target.name) {
-      throw badRequest(`the name of the object (${metadata.name}) does not match the name on the URL (${target.name})`)
+      throw badRequestError(
+        `the name of the object (${metadata.name}) does not match the name on the URL (${target.name})`,
+      )
     }
     metadata.name = target.name
     this.#matchNamespace(target, object)
@@ -237,7 +246,7 @@ export class Resources {
     const { metadata } = object
     if (!target.kind.namespaced) return
     if (metadata.namespace !== undefined && metadata.namespace !== target.namespace) {
-      throw badRequest("the namespace of the provided object does not match the namespace sent on the request")
+      throw badRequestError("the namespace of the provided object does not match the namespace sent on the request")
     }
     metadata.namespace = target.namespace
   }
@@ -255,7 +264,7 @@ export class Resources {
     }
     if (found.metadata.deletionTimestamp === undefined) return
     const message = `unable to create new content in namespace ${namespace} because it is being terminated`
-    throw forbidden(kind, object.metadata.name ?? "", message, [
+    throw forbiddenError(kind, object.metadata.name ?? "", message, [
       {
         reason: "NamespaceTerminating",
         message: `namespace ${namespace} is being terminated`,
@@ -274,8 +283,8 @@ export class Resources {
     }
     const { kind } = target
     const text = `strict decoding error: ${texts.join(", ")}`
-    if (patched !== undefined) throw invalid(kind, target.name, [invalidValue("patch", "", text)])
-    throw badRequest(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${text}`)
+    if (patched !== undefined) throw invalidObjectError(kind, target.name, [invalidValue("patch", "", text)])
+    throw badRequestError(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${text}`)
   }
 
   #write(target: RequestTarget): FieldWrite {
@@ -283,7 +292,7 @@ export class Resources {
     const other = kind.custom ? ["spec", "metadata"] : ["spec"]
     return {
       manager: target.manager,
-      apiVersion: apiVersionOf(kind),
+      apiVersion: getApiVersion(kind),
       subresource,
       time: this.#timestamp(),
       schema: kind.schema,
@@ -293,8 +302,9 @@ export class Resources {
 
   /** Generates a name, and retries a few times if it is taken. */
   #freeName(target: RequestTarget, base: string): string {
-    let name = generatedName(base)
-    for (let i = 0; i < 7 && this.#store.get(keyOf({ ...target, name })) !== undefined; i++) name = generatedName(base)
+    let name = generateName(base)
+    for (let i = 0; i < 7 && this.#store.get(toStoreKey({ ...target, name })) !== undefined; i++)
+      name = generateName(base)
     return name
   }
 
@@ -303,7 +313,7 @@ export class Resources {
   }
 }
 
-export function keyOf(target: Pick<RequestTarget, "kind" | "namespace" | "name">): ObjectKey {
+export function toStoreKey(target: Pick<RequestTarget, "kind" | "namespace" | "name">): ObjectKey {
   const { kind, namespace, name } = target
   return { storageKey: kind.storageKey, namespace: kind.namespaced ? namespace : "", name }
 }

@@ -1,4 +1,4 @@
-import { at, isObject, type JsonObject } from "./object.ts"
+import { getAtPath, isObject, type JsonObject } from "./object.ts"
 
 /** Responds to authentication and authorization reviews. Every action is allowed. Returns undefined for other resources. */
 export function handleAuthReview(resource: string, body: JsonObject): JsonObject | undefined {
@@ -18,7 +18,7 @@ export function handleAuthReview(resource: string, body: JsonObject): JsonObject
     case "selfsubjectreviews":
       return answer({ userInfo: user })
     case "tokenreviews": {
-      const token = at(body, "spec", "token")
+      const token = getAtPath(body, "spec", "token")
       return answer(
         typeof token === "string" && token !== "" ? { authenticated: true, user } : { authenticated: false },
       )

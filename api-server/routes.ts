@@ -1,6 +1,6 @@
 import type { ServedKind } from "./kinds/kind.ts"
 import type { KindRegistry } from "./registry.ts"
-import { ApiError, methodNotAllowed } from "./status.ts"
+import { ApiError, methodNotAllowedError } from "./status.ts"
 import { servedSubresources } from "./subresources.ts"
 
 export interface ResourcePath {
@@ -42,7 +42,7 @@ export function resolveResourcePath(registry: KindRegistry, path: readonly strin
   }
   if (kind.namespaced && namespace === "" && name !== "") throw new PageNotFound()
   if (subresource !== "" && !(servedSubresources.has(subresource) && kind.subresources.includes(subresource))) {
-    if (kind.subresources.includes(subresource)) throw methodNotAllowed()
+    if (kind.subresources.includes(subresource)) throw methodNotAllowedError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }
   return { kind, namespace, name, subresource }

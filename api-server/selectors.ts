@@ -1,5 +1,5 @@
 import type { KubeObject } from "./object.ts"
-import { badRequest } from "./status.ts"
+import { badRequestError } from "./status.ts"
 import type { ServedKind } from "./kinds/kind.ts"
 
 export type ObjectPredicate = (object: KubeObject) => boolean
@@ -11,7 +11,7 @@ const labelName = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-
  * Parses a label selector, such as `a=b,c!=d,e in (f,g),!k`.
  * @throws {ApiError} 400 if it is invalid.
  */
-export function labelSelector(text: string): ObjectPredicate {
+export function parseLabelSelector(text: string): ObjectPredicate {
   if (text.trim() === "") return all
   const matches = splitOutsideBrackets(text).map((part) => labelRequirement(part.trim(), text))
   return (object) => matches.every((match) => match(object.metadata.labels ?? {}))
@@ -43,7 +43,9 @@ function labelRequirement(part: string, whole: string): LabelMatch {
 
 function checkedKey(key: string, whole: string): string {
   if (!labelName.test(key)) {
-    throw badRequest(`unable to parse requirement: found '${key}', expected: identifier (labelSelector "${whole}")`)
+    throw badRequestError(
+      `unable to parse requirement: found '${key}', expected: identifier (labelSelector "${whole}")`,
+    )
   }
   return key
 }
@@ -69,7 +71,7 @@ function splitOutsideBrackets(text: string): string[] {
  * Parses a field selector, such as `metadata.name=a,spec.type!=b`.
  * @throws {ApiError} 400 if the kind does not support a field.
  */
-export function fieldSelector(kind: ServedKind, text: string): ObjectPredicate {
+export function parseFieldSelector(kind: ServedKind, text: string): ObjectPredicate {
   if (text.trim() === "") return all
   const matches = text
     .split(/(?<!\\),/)
@@ -85,7 +87,7 @@ function fieldRequirement(kind: ServedKind, part: string, whole: string): Object
   if (read === undefined) {
     const reason = field === undefined ? `invalid selector: '${part}'` : `field label not supported: ${field}`
     const resource = `${kind.group}/${kind.version}, Resource=${kind.resource}`
-    throw badRequest(
+    throw badRequestError(
       `Unable to find ${JSON.stringify(resource)} that match label selector "", field selector ${JSON.stringify(whole)}: ${reason}`,
     )
   }

@@ -1,26 +1,26 @@
 import { once } from "node:events"
 import { unlink } from "node:fs/promises"
-import { type Chaos, noChaos } from "./chaos.ts"
+import { type FailureInjection, createChaos } from "./chaos.ts"
 import type { ResourceDefinition } from "./definition.ts"
 import { EventExpiry } from "./expiry.ts"
 import { ResourceHandlers } from "./handlers.ts"
 import { ApiListener } from "./http.ts"
 import { ServiceAllocator } from "./kinds/allocator.ts"
-import { builtinKinds } from "./kinds/builtin.ts"
+import { createBuiltinKinds } from "./kinds/builtin.ts"
 import type { Conversion } from "./kinds/custom.ts"
 import { validateDefinition } from "./kinds/definition-validation.ts"
-import { copy, type JsonObject, type KubeObject } from "./object.ts"
+import { cloneJson, type JsonObject, type KubeObject } from "./object.ts"
 import { Persistence } from "./persistence.ts"
 import { KindRegistry } from "./registry.ts"
 import { toServedVersion } from "./forms.ts"
-import { keyOf, Resources, type RequestTarget } from "./resources.ts"
+import { toStoreKey, ResourceStore, type RequestTarget } from "./resources.ts"
 import { ApiError } from "./status.ts"
 import { Store } from "./store.ts"
 
 /** Options for `startEmbeddedApi`. */
 export interface EmbeddedApiOptions {
   /** TCP addresses and Unix sockets. TCP defaults to 127.0.0.1 and a free port. */
-  readonly listen: readonly Listen[]
+  readonly listen: readonly ListenAddress[]
   /** CustomResourceDefinitions to serve from the start. */
   readonly definitions: readonly ResourceDefinition[]
   /** Version conversions by CRD name, such as `bgppeers.metallb.io`. Without one, only `apiVersion` changes. */
@@ -47,16 +47,16 @@ export interface EmbeddedApiOptions {
   /** How long Events are kept, and how many of them. Default one hour and 10 000. */
   readonly eventSeconds?: number
   readonly maxEvents?: number
-  readonly chaos?: Partial<Chaos>
+  readonly chaos?: Partial<FailureInjection>
 }
 
-export type Listen = { readonly host?: string; readonly port?: number } | { readonly socket: string }
+export type ListenAddress = { readonly host?: string; readonly port?: number } | { readonly socket: string }
 
 /** A running embedded API server. */
 export interface EmbeddedApi {
   /** The URL of the first TCP listener, or an empty string if there is none. */
   readonly url: string
-  readonly chaos: Chaos
+  readonly chaos: FailureInjection
   /** Direct access to objects, with the same validation as over HTTP. */
   readonly objects: ObjectAccess
   readonly revision: () => number
@@ -97,8 +97,8 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   const store = new Store({ events: options.historyEvents ?? 10_000, objects: options.maxObjects ?? 200_000 })
   const networks = options.serviceCidrs ?? ["10.96.0.0/16"]
   const allocator = new ServiceAllocator(networks, options.nodePorts ?? [30_000, 32_767])
-  const registry = new KindRegistry(builtinKinds(allocator), options.conversions ?? {})
-  const resources = new Resources(store, nowMs)
+  const registry = new KindRegistry(createBuiltinKinds(allocator), options.conversions ?? {})
+  const resources = new ResourceStore(store, nowMs)
   const persistence =
     options.persistTo === undefined
       ? undefined
@@ -147,7 +147,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   store.history.compact(store.revision)
 
   const handlers = new ResourceHandlers(store, resources, nowMs)
-  const chaos: Chaos = { ...noChaos(), ...options.chaos }
+  const chaos: FailureInjection = { ...createChaos(), ...options.chaos }
   const shared = {
     store,
     registry,
@@ -232,14 +232,14 @@ function kubernetesService(allocator: ServiceAllocator): JsonObject {
 function definitionObject(definition: ResourceDefinition): JsonObject {
   const { plural } = definition.spec.names
   return {
-    ...(copy(definition) as unknown as JsonObject),
+    ...(cloneJson(definition) as unknown as JsonObject),
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
     metadata: { ...definition.metadata, name: `${plural}.${definition.spec.group}` },
   }
 }
 
-function objectAccess(registry: KindRegistry, resources: Resources, store: Store): ObjectAccess {
+function objectAccess(registry: KindRegistry, resources: ResourceStore, store: Store): ObjectAccess {
   const target = (
     apiVersion: string,
     kindName: string,
@@ -259,18 +259,18 @@ function objectAccess(registry: KindRegistry, resources: Resources, store: Store
   return {
     get: (apiVersion, kindName, name, namespace = "") => {
       const one = target(apiVersion, kindName, name, namespace)
-      const object = store.get(keyOf(one))
-      return object === undefined ? undefined : copy(toServedVersion(one.kind, object))
+      const object = store.get(toStoreKey(one))
+      return object === undefined ? undefined : cloneJson(toServedVersion(one.kind, object))
     },
     list: (apiVersion, kindName, namespace = "") => {
       const { kind } = target(apiVersion, kindName, "", namespace)
-      return store.list(kind.storageKey, namespace).map((object) => copy(toServedVersion(kind, object)))
+      return store.list(kind.storageKey, namespace).map((object) => cloneJson(toServedVersion(kind, object)))
     },
-    create: (object) => copy(resources.create(ofObject(object), object)),
+    create: (object) => cloneJson(resources.create(ofObject(object), object)),
     put: (object) => {
       const one = ofObject(object)
-      const present = store.get(keyOf(one))
-      const body = copy(object) as KubeObject
+      const present = store.get(toStoreKey(one))
+      const body = cloneJson(object) as KubeObject
       if (present === undefined) resources.create(one, body)
       else {
         body.metadata.resourceVersion = present.metadata.resourceVersion ?? ""
@@ -280,7 +280,7 @@ function objectAccess(registry: KindRegistry, resources: Resources, store: Store
         const { status } = body
         resources.update(ofObject(object, "status"), (old) => ({ ...old, status }), { replace: false })
       }
-      return copy(resources.get(one))
+      return cloneJson(resources.get(one))
     },
     delete: (apiVersion, kindName, name, namespace = "") => {
       resources.delete(target(apiVersion, kindName, name, namespace), {})

@@ -35,37 +35,37 @@ export class ApiError extends Error {
 }
 
 /** Returns the resource name with its group, such as `leases.coordination.k8s.io`, or `services` for the core group. */
-export function qualifiedResourceName(kind: ServedKind): string {
+export function formatResourceName(kind: ServedKind): string {
   return kind.group === "" ? kind.resource : `${kind.resource}.${kind.group}`
 }
 
 const group = (kind: ServedKind): JsonObject => (kind.group === "" ? {} : { group: kind.group })
 
-export function badRequest(message: string): ApiError {
+export function badRequestError(message: string): ApiError {
   return new ApiError(400, "BadRequest", message)
 }
 
-export function notFound(kind: ServedKind, name: string): ApiError {
-  return new ApiError(404, "NotFound", `${qualifiedResourceName(kind)} "${name}" not found`, {
+export function notFoundError(kind: ServedKind, name: string): ApiError {
+  return new ApiError(404, "NotFound", `${formatResourceName(kind)} "${name}" not found`, {
     name,
     ...group(kind),
     kind: kind.resource,
   })
 }
 
-export function alreadyExists(kind: ServedKind, name: string): ApiError {
-  return new ApiError(409, "AlreadyExists", `${qualifiedResourceName(kind)} "${name}" already exists`, {
+export function alreadyExistsError(kind: ServedKind, name: string): ApiError {
+  return new ApiError(409, "AlreadyExists", `${formatResourceName(kind)} "${name}" already exists`, {
     name,
     ...group(kind),
     kind: kind.resource,
   })
 }
 
-export function conflict(kind: ServedKind, name: string, reason: string): ApiError {
+export function conflictError(kind: ServedKind, name: string, reason: string): ApiError {
   return new ApiError(
     409,
     "Conflict",
-    `Operation cannot be fulfilled on ${qualifiedResourceName(kind)} "${name}": ${reason}`,
+    `Operation cannot be fulfilled on ${formatResourceName(kind)} "${name}": ${reason}`,
     {
       name,
       ...group(kind),
@@ -74,15 +74,16 @@ export function conflict(kind: ServedKind, name: string, reason: string): ApiErr
   )
 }
 
-export const MODIFIED = "the object has been modified; please apply your changes to the latest version and try again"
+export const objectModifiedMessage =
+  "the object has been modified; please apply your changes to the latest version and try again"
 
-export function forbidden(
+export function forbiddenError(
   kind: ServedKind,
   name: string,
   reason: string,
   causes: readonly StatusCause[] = [],
 ): ApiError {
-  return new ApiError(403, "Forbidden", `${qualifiedResourceName(kind)} "${name}" is forbidden: ${reason}`, {
+  return new ApiError(403, "Forbidden", `${formatResourceName(kind)} "${name}" is forbidden: ${reason}`, {
     name,
     ...group(kind),
     kind: kind.resource,
@@ -91,7 +92,7 @@ export function forbidden(
 }
 
 /** Creates a 422 error. `named` selects whether the message names the kind or the resource. */
-export function invalid(
+export function invalidObjectError(
   kind: ServedKind,
   name: string,
   causes: readonly StatusCause[],
@@ -113,17 +114,17 @@ export function invalid(
 }
 
 /** Creates a 422 error for invalid request options, such as `PatchOptions`. */
-export function invalidOptions(options: string, causes: readonly StatusCause[]): ApiError {
+export function invalidOptionsError(options: string, causes: readonly StatusCause[]): ApiError {
   const text = causes.map((cause) => `${cause.field}: ${cause.message}`).join(", ")
   const details = { group: "meta.k8s.io", kind: options, causes }
   return new ApiError(422, "Invalid", `${options}.meta.k8s.io "" is invalid: ${text}`, details)
 }
 
-export function methodNotAllowed(): ApiError {
+export function methodNotAllowedError(): ApiError {
   return new ApiError(405, "MethodNotAllowed", "the server does not allow this method on the requested resource", {})
 }
 
-export function unsupportedMediaType(accepted: readonly string[]): ApiError {
+export function unsupportedMediaTypeError(accepted: readonly string[]): ApiError {
   return new ApiError(
     415,
     "UnsupportedMediaType",
@@ -131,28 +132,28 @@ export function unsupportedMediaType(accepted: readonly string[]): ApiError {
   )
 }
 
-export function notAcceptable(offered: readonly string[]): ApiError {
+export function notAcceptableError(offered: readonly string[]): ApiError {
   return new ApiError(406, "NotAcceptable", `only the following media types are accepted: ${offered.join(", ")}`)
 }
 
-export function tooManyRequests(): ApiError {
+export function tooManyRequestsError(): ApiError {
   const text = "the server has received too many requests and has asked us to try again later"
   return new ApiError(429, "TooManyRequests", text, { retryAfterSeconds: 1 }, { "retry-after": "1" })
 }
 
-export function expired(message: string): ApiError {
+export function expiredError(message: string): ApiError {
   return new ApiError(410, "Expired", message)
 }
 
 /** Creates the error for a requested resource version that is newer than the store's. */
-export function tooLargeVersion(requested: number, current: number): ApiError {
+export function tooLargeVersionError(requested: number, current: number): ApiError {
   return new ApiError(504, "Timeout", `Too large resource version: ${requested}, current: ${current}`, {
     causes: [{ reason: "ResourceVersionTooLarge", message: "Too large resource version" }],
     retryAfterSeconds: 1,
   })
 }
 
-export const required = (field: string, detail = ""): StatusCause => ({
+export const requiredField = (field: string, detail = ""): StatusCause => ({
   reason: "FieldValueRequired",
   message: detail === "" ? "Required value" : `Required value: ${detail}`,
   field,
@@ -171,13 +172,13 @@ export const invalidValue = (field: string, value: unknown, detail: string): Sta
   field,
 })
 
-export const notSupported = (field: string, value: unknown, allowed: readonly unknown[]): StatusCause => ({
+export const unsupportedValue = (field: string, value: unknown, allowed: readonly unknown[]): StatusCause => ({
   reason: "FieldValueNotSupported",
   message: `Unsupported value: ${formatErrorValue(value)}: supported values: ${allowed.map(formatErrorValue).join(", ")}`,
   field,
 })
 
-export const duplicate = (field: string, value: unknown): StatusCause => ({
+export const duplicateValue = (field: string, value: unknown): StatusCause => ({
   reason: "FieldValueDuplicate",
   message: `Duplicate value: ${formatErrorValue(value)}`,
   field,

@@ -1,21 +1,21 @@
-import { mergePatch } from "./patch/merge.ts"
-import { at, isObject, type JsonObject, type KubeObject } from "./object.ts"
-import { badRequest } from "./status.ts"
+import { applyMergePatch } from "./patch/merge.ts"
+import { getAtPath, isObject, type JsonObject, type KubeObject } from "./object.ts"
+import { badRequestError } from "./status.ts"
 
 /** The implemented subresources. Others, such as `exec`, appear in discovery and get 405. */
 export const servedSubresources: ReadonlySet<string> = new Set(["status", "scale", "token"])
 
 /** Returns the Scale subresource of a workload. */
-export function scaleOf(object: KubeObject): JsonObject {
+export function toScale(object: KubeObject): JsonObject {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata
-  const labels = at(object, "spec", "selector", "matchLabels")
+  const labels = getAtPath(object, "spec", "selector", "matchLabels")
   const selector = isObject(labels) ? Object.entries(labels).map(([key, value]) => `${key}=${String(value)}`) : []
   return {
     apiVersion: "autoscaling/v1",
     kind: "Scale",
     metadata: { name, namespace, uid, resourceVersion, creationTimestamp },
-    spec: { replicas: at(object, "spec", "replicas") ?? 1 },
-    status: { replicas: at(object, "status", "replicas") ?? 0, selector: selector.join(",") },
+    spec: { replicas: getAtPath(object, "spec", "replicas") ?? 1 },
+    status: { replicas: getAtPath(object, "status", "replicas") ?? 0, selector: selector.join(",") },
   }
 }
 
@@ -24,10 +24,10 @@ export function scaleOf(object: KubeObject): JsonObject {
  * @throws {ApiError} 400 if `replicas` is invalid.
  */
 export function applyScale(object: KubeObject, change: unknown): KubeObject {
-  const wanted = isObject(change) ? mergePatch(scaleOf(object), change) : undefined
-  const replicas = at(wanted, "spec", "replicas")
-  if (typeof replicas !== "number" || replicas < 0) throw badRequest("spec.replicas must be a number of 0 or more")
-  const resourceVersion = at(change, "metadata", "resourceVersion")
+  const wanted = isObject(change) ? applyMergePatch(toScale(object), change) : undefined
+  const replicas = getAtPath(wanted, "spec", "replicas")
+  if (typeof replicas !== "number" || replicas < 0) throw badRequestError("spec.replicas must be a number of 0 or more")
+  const resourceVersion = getAtPath(change, "metadata", "resourceVersion")
   return {
     ...object,
     metadata: { ...object.metadata, ...(typeof resourceVersion === "string" && { resourceVersion }) },
@@ -39,8 +39,8 @@ export function applyScale(object: KubeObject, change: unknown): KubeObject {
 const defaultTokenSeconds = 3600
 
 /** Responds to a TokenRequest with a dummy token. This server has no users. */
-export function tokenFor(account: KubeObject, request: JsonObject, nowMs: number): JsonObject {
-  const seconds = at(request, "spec", "expirationSeconds")
+export function issueToken(account: KubeObject, request: JsonObject, nowMs: number): JsonObject {
+  const seconds = getAtPath(request, "spec", "expirationSeconds")
   const expirationSeconds = typeof seconds === "number" && seconds > 0 ? seconds : defaultTokenSeconds
   const { namespace, name, uid } = account.metadata
   return {

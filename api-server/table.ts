@@ -1,7 +1,7 @@
 import { stringifyExactJson } from "../common/exact-json.ts"
-import { ageOf } from "./duration.ts"
-import type { PrinterColumn } from "./definition.ts"
-import { jsonPath } from "./jsonpath.ts"
+import { formatAge } from "./duration.ts"
+import type { AdditionalPrinterColumn } from "./definition.ts"
+import { evaluateJsonPath } from "./jsonpath.ts"
 import { nameColumn } from "./kinds/columns.ts"
 import type { TableColumn, ServedKind } from "./kinds/kind.ts"
 import { type JsonObject, type KubeObject, omit } from "./object.ts"
@@ -44,18 +44,18 @@ function columnsOf(kind: ServedKind): readonly TableColumn[] {
   return kind.printerColumns === undefined ? kind.columns : [nameColumn, ...kind.printerColumns.map(printed)]
 }
 
-function printed(column: PrinterColumn): TableColumn {
+function printed(column: AdditionalPrinterColumn): TableColumn {
   return {
     name: column.name,
     type: column.type,
     format: column.format ?? "",
     description: column.description ?? `Custom resource definition column (in JSONPath format): ${column.jsonPath}`,
     priority: column.priority ?? 0,
-    cell: (object, nowMs) => cell(column, jsonPath(column.jsonPath, object), nowMs),
+    cell: (object, nowMs) => cell(column, evaluateJsonPath(column.jsonPath, object), nowMs),
   }
 }
 
-function cell(column: PrinterColumn, found: readonly unknown[], nowMs: number): unknown {
+function cell(column: AdditionalPrinterColumn, found: readonly unknown[], nowMs: number): unknown {
   const value = found[0]
   if (value === undefined) return null
   switch (column.type) {
@@ -67,7 +67,7 @@ function cell(column: PrinterColumn, found: readonly unknown[], nowMs: number): 
     case "boolean":
       return typeof value === "boolean" ? value : null
     case "date":
-      return typeof value === "string" ? ageOf(value, nowMs) : null
+      return typeof value === "string" ? formatAge(value, nowMs) : null
     default:
       return found.map((item) => (typeof item === "string" ? item : stringifyExactJson(item))).join(",")
   }

@@ -1,11 +1,11 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { StoreEvent } from "./history.ts"
-import { type ServedKind, apiVersionOf } from "./kinds/kind.ts"
+import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
 import { parseSelectors, parseResourceVersion } from "./list.ts"
 import type { JsonObject, KubeObject } from "./object.ts"
 import { toServedVersion } from "./forms.ts"
 import type { ObjectPredicate } from "./selectors.ts"
-import { ApiError, badRequest, expired, tooLargeVersion } from "./status.ts"
+import { ApiError, badRequestError, expiredError, tooLargeVersionError } from "./status.ts"
 import type { Store } from "./store.ts"
 
 /** Receives the events of a watch. Each event is one JSON line, and `close` ends the response. */
@@ -31,7 +31,7 @@ export interface WatchOptions {
  * Starts a watch and returns a function that stops it.
  * @throws {ApiError} for an invalid request, before any event is sent.
  */
-export function watch(options: WatchOptions): () => void {
+export function serveWatch(options: WatchOptions): () => void {
   const { store, kind, namespace, query, sink } = options
   const matches = parseSelectors(kind, query)
   const from = parseResourceVersion(query)
@@ -46,7 +46,7 @@ export function watch(options: WatchOptions): () => void {
       { group: "meta.k8s.io", kind: "ListOptions" },
     )
   }
-  if (from !== undefined && from > store.revision) throw tooLargeVersion(from, store.revision)
+  if (from !== undefined && from > store.revision) throw tooLargeVersionError(from, store.revision)
   let first = true
   const send = (type: string, object: KubeObject) => {
     sink.send({ type, object: options.show(toServedVersion(kind, object), first) })
@@ -54,7 +54,7 @@ export function watch(options: WatchOptions): () => void {
   }
   const bookmark = (annotations?: Record<string, string>) => {
     const metadata = omitUndefined({ resourceVersion: String(store.revision), annotations })
-    const object = { kind: kind.kind, apiVersion: apiVersionOf(kind), metadata, ...(kind.custom ? {} : kind.empty) }
+    const object = { kind: kind.kind, apiVersion: getApiVersion(kind), metadata, ...(kind.custom ? {} : kind.empty) }
     sink.send({ type: "BOOKMARK", object: options.show(object, first) })
     first = false
   }
@@ -66,7 +66,7 @@ export function watch(options: WatchOptions): () => void {
     const missed = store.history.since(from)
     if (missed === undefined) {
       const oldest = store.history.compactedRevision
-      sink.send({ type: "ERROR", object: expired(`too old resource version: ${from} (${oldest})`).body })
+      sink.send({ type: "ERROR", object: expiredError(`too old resource version: ${from} (${oldest})`).body })
       sink.close()
       return () => undefined
     }
@@ -124,6 +124,6 @@ function timeoutIn(query: URLSearchParams): number {
   const text = query.get("timeoutSeconds") ?? ""
   if (text === "") return 0
   if (!/^\d{1,7}$/.test(text))
-    throw badRequest(`timeoutSeconds: Invalid value: ${JSON.stringify(text)}: must be a number`)
+    throw badRequestError(`timeoutSeconds: Invalid value: ${JSON.stringify(text)}: must be a number`)
   return Number(text)
 }

@@ -9,16 +9,16 @@ import path from "node:path"
 import { createInterface, type Interface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { lock, preflight, unlock } from "../lab/lock.ts"
-import { layout } from "../lab/layout.ts"
-import { buildNetwork, nodeMacs } from "../lab/network.ts"
+import { lockLab, checkPrerequisites, unlockLab } from "../lab/lock.ts"
+import { createLabLayout } from "../lab/layout.ts"
+import { buildNetwork, readNodeMacs } from "../lab/network.ts"
 import type { FirstAnnouncements } from "./addresses/listener.ts"
 import { addressesLedBy } from "./addresses/plan.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 const values = parseBenchOptions({ addresses: [1, 1000], runs: 5, requests: 20_000 })
 
-const lab = layout("addresses", 3)
+const lab = createLabLayout("addresses", 3)
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 const speakerProgram = fileURLToPath(new URL("./addresses/speaker.ts", import.meta.url))
 const listenerProgram = fileURLToPath(new URL("./addresses/listener.ts", import.meta.url))
@@ -81,7 +81,7 @@ const at = (sorted: readonly number[], share: number): number =>
   sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? Number.NaN
 
 async function measure(count: number, prober: string): Promise<Row> {
-  const macs = new Map([...(await nodeMacs(lab))].map(([mac, name]) => [name, mac]))
+  const macs = new Map([...(await readNodeMacs(lab))].map(([mac, name]) => [name, mac]))
   const successor = macs.get("node-2") ?? ""
   const leader = macs.get("node-1") ?? ""
   const listener = new Listener()
@@ -141,8 +141,8 @@ async function measure(count: number, prober: string): Promise<Row> {
 /** Formats the addresses as the prober's arguments. */
 const addressesOf = (count: number): readonly string[] => [addressesLedBy("node-1", "node-2", count).join(",")]
 
-await preflight()
-await lock(lab)
+await checkPrerequisites()
+await lockLab(lab)
 const directory = mkdtempSync(path.join(tmpdir(), "troupe-addresses-"))
 const prober = path.join(directory, "prober")
 execFileSync("gcc", ["-O2", "-Wall", "-o", prober, proberSource], { stdio: "inherit" })
@@ -152,7 +152,7 @@ try {
   for (const count of values.addresses) rows.push(await measure(count, prober))
 } finally {
   await stopAll()
-  await unlock(lab)
+  await unlockLab(lab)
   rmSync(directory, { recursive: true })
 }
 console.log(`addresses on one node; ${values.runs} runs, load average ${loadavg()[0]?.toFixed(1)}`)

@@ -14,9 +14,9 @@ import { fileURLToPath } from "node:url"
 import { buildFrrConfiguration } from "../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../actors/session/messages.ts"
 import { startEmbeddedApi } from "../api-server/index.ts"
-import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
-import { frrConfigurationSpec } from "../protocols/frr/object.ts"
+import { toFrrConfigurationSpec } from "../protocols/frr/object.ts"
 import { renderFrrConf } from "../protocols/frr/text.ts"
 import { startFrrSidecar } from "../test/support/frr/sidecar.ts"
 import { namespace, nodeName, startFrrK8s } from "../test/support/frr/frr-k8s/start.ts"
@@ -62,7 +62,7 @@ async function frrK8s(site: Site): Promise<Backend> {
   const { stop } = await startFrrK8s(site, file, "as-shipped")
   const cluster = await loadCluster({ kubeconfig: file })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = kubernetesClusterApi(cluster.value, { namespace, log: memoryLog() })
+  const api = createClusterApi(cluster.value, { namespace, log: memoryLog() })
   const host = api.frrK8s({ namespace, nodeName })
   return {
     name: "frr-k8s",
@@ -144,6 +144,6 @@ else {
   const kib = (content: string) => (content.length / 1024).toFixed(1)
   console.log(`
 frr.conf: ${kib(renderFrrConf(configuration, { hostname: "node", logLevel: "error" }))} KiB
-FRRConfiguration: ${kib(JSON.stringify(frrConfigurationSpec(configuration, "node")))} KiB`)
+FRRConfiguration: ${kib(JSON.stringify(toFrrConfigurationSpec(configuration, "node")))} KiB`)
 }
 process.exit()

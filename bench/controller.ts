@@ -14,12 +14,12 @@ import v8 from "node:v8"
 import vm from "node:vm"
 import type { AllocatorMessage, AllocatorMetrics } from "../actors/allocator/messages.ts"
 import { controllerActor } from "../actors/controller.ts"
-import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
 import { type EmbeddedApi, startEmbeddedApi } from "../api-server/index.ts"
-import { definitions } from "../kubernetes/resources/definitions.ts"
-import { realEnvironment } from "../supervision/real-environment.ts"
-import { refTo, startSystem } from "../supervision/system.ts"
+import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
+import { createRealEnvironment } from "../supervision/real-environment.ts"
+import { createActorRef, startSystem } from "../supervision/system.ts"
 import { exitWithUsageError, parseBenchOptions } from "./support/arguments.ts"
 
 const namespace = "metallb-system"
@@ -38,7 +38,7 @@ interface Counted {
 
 async function serveApi(): Promise<void> {
   const limits = { historyEvents: 200_000, maxObjects: 200_000, maxEvents: 100_000 }
-  const api = await startEmbeddedApi({ listen: [{}], definitions, ...limits })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, ...limits })
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   process.on("message", (order: Order) => {
     void obey(api, order).then((counted) => process.send?.(counted))
@@ -193,12 +193,12 @@ async function start(kubeconfig: string) {
   const log = { debug: quietly, info: quietly, warn: loudly, error: loudly }
   const cluster = await loadCluster({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = kubernetesClusterApi(cluster.value, { namespace, log })
-  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
+  const api = createClusterApi(cluster.value, { namespace, log })
+  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   const delay = monitorEventLoopDelay({ resolution: 1 })
   delay.enable()
-  const allocator = refTo<AllocatorMessage>("/controller/allocator")
+  const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const metrics = async (): Promise<AllocatorMetrics | undefined> => {
     const response = await system.ask<AllocatorMessage, AllocatorMetrics>(
       allocator,

@@ -45,7 +45,7 @@ const results = new Results()
 async function measure({ cluster, ip }: Site, { deadNodes, node, loses }: Case) {
   const { nodes } = cluster.layout
   async function choose() {
-    const leader = await actions.arpAnswerer(cluster, ip)
+    const leader = await actions.waitForArpReply(cluster, ip)
     const victim = node === "announcing" ? leader : nodes.find(({ name }) => name !== leader)?.name
     if (victim === undefined) throw new Error("there is no other node")
     return { node: victim, loses }

@@ -3,12 +3,12 @@
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { ipBatch, run } from "../lab/run.ts"
-import { preflight } from "../lab/lock.ts"
+import { runIpBatch, run } from "../lab/run.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
-import { layout } from "../lab/layout.ts"
-import { layer2Pool, service } from "../lab/objects.ts"
-import { serviceIps } from "../lab/observe.ts"
+import { createLabLayout } from "../lab/layout.ts"
+import { buildLayer2Pool, buildService } from "../lab/objects.ts"
+import { getServiceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 import { readThreadCpuTimes } from "./support/threads.ts"
@@ -19,12 +19,12 @@ const entry = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
 async function fill(lab: Lab): Promise<void> {
   for (const [i, { namespace }] of lab.layout.nodes.entries())
-    await ipBatch(namespace, [`route add local ${range} dev lo`, `addr add 10.20.255.${i + 1}/16 dev eth0`])
-  for (const object of layer2Pool("many", [range])) await lab.kube.apply(object)
-  for (let i = 0; i < values.services; i++) await lab.kube.apply(service(`many-${i}`))
+    await runIpBatch(namespace, [`route add local ${range} dev lo`, `addr add 10.20.255.${i + 1}/16 dev eth0`])
+  for (const object of buildLayer2Pool("many", [range])) await lab.kube.apply(object)
+  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildService(`many-${i}`))
   await until("an address for every Service", 120_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
-    return services.filter((one) => serviceIps(one).length > 0).length === values.services
+    return services.filter((one) => getServiceIps(one).length > 0).length === values.services
   })
 }
 
@@ -34,8 +34,8 @@ const speakersCpuSeconds = (lab: Lab): number =>
     .flatMap(({ name }) => [...readThreadCpuTimes(lab.processes.pid(name) ?? 0).values()])
     .reduce((sum, ns) => sum + ns / 1e9, 0)
 
-await preflight()
-const lab = await startLab(layout(values.name, 3), { report: () => undefined })
+await checkPrerequisites()
+const lab = await startLab(createLabLayout(values.name, 3), { report: () => undefined })
 try {
   await fill(lab)
   await setTimeout(20_000)

@@ -9,10 +9,10 @@ import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { addService, applyConfiguration } from "../lab/actions.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
-import { preflight } from "../lab/lock.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { lossyNodes } from "./failover/lossy.ts"
-import { layout } from "../lab/layout.ts"
+import { createLabLayout } from "../lab/layout.ts"
 import { run } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
 import { monotonicMs, type Prober, probe } from "../test/support/lab/arp-watch.ts"
@@ -104,7 +104,7 @@ async function withLab(
   speakerFlags: readonly string[],
   work: (lab: Lab, prober: Prober) => Promise<void>,
 ): Promise<void> {
-  const lab = await startLab(layout(values.name, nodes), { report: () => undefined }, { speakerFlags })
+  const lab = await startLab(createLabLayout(values.name, nodes), { report: () => undefined }, { speakerFlags })
   try {
     await applyConfiguration(lab)
     const prober = probe(lab, await addService(lab, "web"))
@@ -170,7 +170,7 @@ async function quiet(nodes: number, minutes: number): Promise<void> {
   })
 }
 
-await preflight()
+await checkPrerequisites()
 if (values["quiet-minutes"] > 0) {
   for (const nodes of values.nodes) await quiet(nodes, values["quiet-minutes"])
 } else {

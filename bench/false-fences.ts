@@ -20,7 +20,7 @@ import { systemNamespace } from "../lab/objects.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { withParentDeathSignal } from "../dev-cluster/process.ts"
-import { type SteadyClient, steadyClient } from "../dev-cluster/steady-client.ts"
+import { type SteadyClient, startSteadyClient } from "../dev-cluster/steady-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import {
   type SeededChoices,
@@ -111,7 +111,7 @@ async function disturbAll(cluster: DevCluster): Promise<void> {
   const ip = await addWeb(cluster)
   for (let i = 0; i < options.busy; i++)
     cluster.processes.start({ name: `busy-${i}`, ...withParentDeathSignal("sh", ["-c", "while :; do :; done"]) })
-  const client = steadyClient(cluster.layout.client.namespace, ip)
+  const client = startSteadyClient(cluster.layout.client.namespace, ip)
   const chance = chanceOf(options.seed)
   console.log(`seed ${options.seed}, for ${options.minutes} minutes`)
   try {

@@ -3,12 +3,18 @@
 // [--runs 5] [--nodes 3] [--rate 200] [--forget-ms 50] [--only sigterm,drain]`.
 import { setTimeout } from "node:timers/promises"
 import { requestDrain } from "../admin/connect/debug-client.ts"
-import { addService, applyConfiguration, arpAnswerer, routedVia, speakersAgree } from "../lab/actions.ts"
-import { preflight } from "../lab/lock.ts"
-import { hostOf, type Lab, startLab } from "../lab/lab.ts"
-import { debugSocket } from "../admin/connect/local-labs.ts"
-import { layout } from "../lab/layout.ts"
-import { node as nodeObject } from "../lab/objects.ts"
+import {
+  addService,
+  applyConfiguration,
+  waitForArpReply,
+  waitForRoute,
+  waitForSpeakersToAgree,
+} from "../lab/actions.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
+import { getNodeHost, type Lab, startLab } from "../lab/lab.ts"
+import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { createLabLayout } from "../lab/layout.ts"
+import { buildNode as nodeObject } from "../lab/objects.ts"
 import { until } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { probe } from "../test/support/lab/arp-watch.ts"
@@ -23,7 +29,7 @@ interface Way {
 
 const taints = (lab: Lab, node: string, ...keys: readonly string[]) =>
   lab.kube.apply({
-    ...nodeObject(hostOf(lab.layout, node)),
+    ...nodeObject(getNodeHost(lab.layout, node)),
     spec: { taints: keys.length === 0 ? null : keys.map((key) => ({ key, effect: "NoSchedule" })) },
   })
 const taint = (key: string): Way => ({
@@ -44,8 +50,8 @@ const ways: Readonly<Record<string, Way>> = {
   },
   drain: {
     description: "troupe drain, troupe undrain",
-    leave: async (lab, node) => void (await requestDrain(debugSocket(lab.layout, node), "drain", false)),
-    back: async (lab, node) => void (await requestDrain(debugSocket(lab.layout, node), "undo", false)),
+    leave: async (lab, node) => void (await requestDrain(getDebugSocketPath(lab.layout, node), "drain", false)),
+    back: async (lab, node) => void (await requestDrain(getDebugSocketPath(lab.layout, node), "undo", false)),
   },
   taint: taint("troupe.dev/drain"),
   "out-of-service": taint("node.kubernetes.io/out-of-service"),
@@ -97,13 +103,13 @@ function row(description: string, runs: readonly Outcome[]): string {
   return `${description.padEnd(44)}${cells.map((cell) => cell.padStart(10)).join("")}  ${reasons}`.trimEnd()
 }
 
-await preflight()
-const lab = await startLab(layout(values.name, values.nodes), { report: () => undefined })
+await checkPrerequisites()
+const lab = await startLab(createLabLayout(values.name, values.nodes), { report: () => undefined })
 try {
   await applyConfiguration(lab)
   const [ip, routed] = [await addService(lab, "web"), await addService(lab, "routed", "routed")]
-  await speakersAgree(lab)
-  const leader = await arpAnswerer(lab, ip)
+  await waitForSpeakersToAgree(lab)
+  const leader = await waitForArpReply(lab, ip)
   const all = lab.layout.nodes.map(({ name }) => name)
   const prober = probe(lab, ip)
   const ready = async () => {
@@ -116,7 +122,7 @@ try {
       return true
     })
     await until(`${leader} to answer`, 60_000, async () => (prober.now() === leader ? true : undefined))
-    if (lab.hasRouter) await routedVia(lab, `${routed}/32`, all, 60_000)
+    if (lab.hasRouter) await waitForRoute(lab, `${routed}/32`, all, 60_000)
   }
   const perSecond = values.rate
   console.log(

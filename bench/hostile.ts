@@ -10,11 +10,11 @@ import path from "node:path"
 import tls from "node:tls"
 import { fileURLToPath } from "node:url"
 import * as actions from "../lab/actions.ts"
-import { preflight } from "../lab/lock.ts"
-import { type Lab, hostOf, startLab } from "../lab/lab.ts"
-import { kubeconfigPath, layout } from "../lab/layout.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
+import { type Lab, getNodeHost, startLab } from "../lab/lab.ts"
+import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
 import { systemNamespace } from "../lab/objects.ts"
-import { troupe } from "../lab/processes.ts"
+import { buildTroupeCommand } from "../lab/processes.ts"
 import { run } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -85,13 +85,13 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   const secret = fs.mkdtempSync(path.join(tmpdir(), "troupe-hostile-"))
   fs.writeFileSync(`${secret}/secretkey`, "MDEyMzQ1Njc4OWFiY2RlZg")
   const speakerFlags = key === "with" ? [`--ml-secret-key-path=${secret}`] : []
-  const lab = await startLab(layout(`hostile${process.pid}`, 2), { report: console.error }, { speakerFlags })
+  const lab = await startLab(createLabLayout(`hostile${process.pid}`, 2), { report: console.error }, { speakerFlags })
   try {
     await actions.applyConfiguration(lab)
-    await actions.speakersAgree(lab)
+    await actions.waitForSpeakersToAgree(lab)
     const { ipv4, ipv6 } = await actions.addDualStackService(lab, "web")
-    const leader = await actions.arpAnswerer(lab, ipv4)
-    const { address } = hostOf(lab.layout, leader)
+    const leader = await actions.waitForArpReply(lab, ipv4)
+    const { address } = getNodeHost(lab.layout, leader)
     const names = lab.layout.nodes.map(({ name }) => name)
     const inClient = ["ip", "netns", "exec", lab.layout.client.namespace]
     const arping = ["-i", "eth0", "-C", "1", "-w", "1", ipv4]
@@ -101,7 +101,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
       const args = [process.execPath, attacker, attack, address, "7946", `${seconds}`, ...names, ipv6]
       const command = attack === "none" ? undefined : [...inClient, ...args]
       print(attack, key, await attacked(lab.processes.pid(leader) ?? 0, command, probe))
-      await actions.speakersAgree(lab)
+      await actions.waitForSpeakersToAgree(lab)
     }
     if (key === "without") await controllerUnderAttack(lab)
   } finally {
@@ -115,7 +115,7 @@ async function controllerUnderAttack(lab: Lab): Promise<void> {
   const [health, webhook] = [await freePort(), await freePort()]
   const name = "attacked-controller"
   const flags = [
-    `--kubeconfig=${kubeconfigPath(lab.layout)}`,
+    `--kubeconfig=${getKubeconfigPath(lab.layout)}`,
     `--namespace=${systemNamespace}`,
     "--webhook-mode=onlywebhook",
     `--webhook-port=${webhook}`,
@@ -124,7 +124,7 @@ async function controllerUnderAttack(lab: Lab): Promise<void> {
     "--leader-elect=false",
     "--exit-with-stdin=true",
   ]
-  lab.processes.start({ name, ...troupe("controller", ...flags) })
+  lab.processes.start({ name, ...buildTroupeCommand("controller", ...flags) })
   const healthy = () => answers(() => net.connect({ host: "127.0.0.1", port: health }), "/healthz")
   const reviewed = () =>
     answers(() => tls.connect({ host: "127.0.0.1", port: webhook, rejectUnauthorized: false }), "/")
@@ -164,7 +164,7 @@ async function freePort(): Promise<number> {
   return typeof address === "object" && address !== null ? address.port : 0
 }
 
-await preflight()
+await checkPrerequisites()
 console.log(`${seconds} s each; load average ${loadavg()[0]?.toFixed(1)}\n`)
 console.log("| attack | key | memory before, MiB | growth, MiB | CPU | questions answered |\n|---|---|---|---|---|---|")
 for (const key of ["with", "without"] as const) if (keys.includes(key)) await speakerUnderAttack(key)

@@ -4,39 +4,39 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import { curl } from "../lab/client.ts"
-import { addressOf, applyConfiguration } from "../lab/actions.ts"
-import { preflight } from "../lab/lock.ts"
+import { waitForAddress, applyConfiguration } from "../lab/actions.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { startLab } from "../lab/lab.ts"
-import { kubeconfigPath, layout } from "../lab/layout.ts"
-import { service } from "../lab/objects.ts"
+import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
+import { buildService } from "../lab/objects.ts"
 import { run } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 parseBenchOptions({})
 const runs = 20
-await preflight()
-const lab = await startLab(layout("bench", 3), { report: () => undefined })
+await checkPrerequisites()
+const lab = await startLab(createLabLayout("bench", 3), { report: () => undefined })
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-bench-"))
 try {
   await applyConfiguration(lab)
   const rows: { apply: number; address: number; curl: number }[] = []
   // The first run is a warm-up and is not counted.
   for (let i = 0; i <= runs; i++) {
-    const object = service(`bench-${i}`, i % 2 === 0 ? undefined : "routed")
+    const object = buildService(`bench-${i}`, i % 2 === 0 ? undefined : "routed")
     const file = path.join(directory, "service.json")
     fs.writeFileSync(file, JSON.stringify(object))
     const began = performance.now()
-    const applied = await run("kubectl", ["--kubeconfig", kubeconfigPath(lab.layout), "apply", "-f", file])
+    const applied = await run("kubectl", ["--kubeconfig", getKubeconfigPath(lab.layout), "apply", "-f", file])
     if (applied.code !== 0) throw new Error(applied.error)
     const appliedMs = performance.now() - began
-    const ip = await until("an address", 20_000, () => addressOf(lab, object.metadata.name), 2)
+    const ip = await until("an address", 20_000, () => waitForAddress(lab, object.metadata.name), 2)
     const addressMs = performance.now() - began
     await until("an answer", 20_000, async () => ((await curl(lab.layout, ip, 0.3)).ok ? true : undefined), 2)
     if (i > 0) rows.push({ apply: appliedMs, address: addressMs, curl: performance.now() - began })
     await lab.kube.remove(object)
     await until("the end of the Service", 20_000, async () =>
-      (await addressOf(lab, object.metadata.name)) === undefined ? true : undefined,
+      (await waitForAddress(lab, object.metadata.name)) === undefined ? true : undefined,
     )
   }
   const median = (pick: (row: (typeof rows)[number]) => number): string => {

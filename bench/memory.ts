@@ -7,17 +7,17 @@
 import fs from "node:fs"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
-import { layerTar } from "../deploy/image/layer.ts"
+import { buildLayerTar } from "../deploy/image/layer.ts"
 import { platforms } from "../deploy/image/image.ts"
 import { writeArchive } from "../deploy/image/oci.ts"
-import type { KubeObject } from "../lab/kube.ts"
-import { configuration, layer2Pool, service, systemNamespace } from "../lab/objects.ts"
-import { serviceIps } from "../lab/observe.ts"
+import type { LabObject } from "../lab/kube.ts"
+import { buildLabConfiguration, buildLayer2Pool, buildService, systemNamespace } from "../lab/objects.ts"
+import { getServiceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../dev-cluster/demo.ts"
-import { firstProcess } from "../dev-cluster/node.ts"
-import { addService, application, installTroupe, speakersReady } from "../dev-cluster/troupe.ts"
+import { findInitProcess } from "../dev-cluster/node.ts"
+import { addClusterService, buildDemoDeployment, installTroupe, waitForSpeakers } from "../dev-cluster/troupe.ts"
 import { describeMachine, formatMedianAndRange, printTable } from "./bgp/statistics.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 import { onCluster } from "./support/cluster.ts"
@@ -47,7 +47,7 @@ async function readWorkingSets(cluster: DevCluster) {
 async function measure(cluster: DevCluster, program: "Troupe" | "MetalLB", ip: string): Promise<void> {
   for (let run = 0; run < options.runs; run++) {
     await cluster.kubectl([inSystem, "delete", "pods", "--all"], { timeoutMs: 120_000 })
-    await speakersReady(cluster)
+    await waitForSpeakers(cluster)
     await cluster.kubectl([inSystem, "rollout", "status", controllers], { timeoutMs: 120_000 })
     await Promise.all([waitForAllBackends(cluster, ip), setTimeout(options.seconds * 1000)])
     const lease = [inSystem, "get", "lease", "troupe-controller", "--output=jsonpath={.spec.holderIdentity}"]
@@ -63,12 +63,12 @@ async function measure(cluster: DevCluster, program: "Troupe" | "MetalLB", ip: s
 
 /** Adds Services with addresses from the range for benchmarks (RFC 2544), because the lab's own pool is small. */
 async function addManyServices(cluster: DevCluster, count: number): Promise<void> {
-  await cluster.apply(layer2Pool("many", ["198.18.0.0/16"]))
-  const more = Array.from({ length: count }, (_, i) => service(`more-${i}`, "many"))
+  await cluster.apply(buildLayer2Pool("many", ["198.18.0.0/16"]))
+  const more = Array.from({ length: count }, (_, i) => buildService(`more-${i}`, "many"))
   for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
   await until("addresses for all", 300_000, async () => {
-    const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as { items: KubeObject[] }
-    return items.filter((one) => serviceIps(one).length > 0).length > count
+    const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as { items: LabObject[] }
+    return items.filter((one) => getServiceIps(one).length > 0).length > count
   })
 }
 
@@ -81,13 +81,13 @@ async function installMetalLB(cluster: DevCluster, directory: string): Promise<v
     content: fs.readFileSync(path.join(directory, name)),
     executable: true,
   })
-  const tar = await layerTar([program("controller"), program("speaker")])
+  const tar = await buildLayerTar([program("controller"), program("speaker")])
   const file = path.join(directory, "image.tar")
   await writeArchive(file, "bench.test/programs:tried", [
     { platform, layers: [{ description: "programs", tar }], entrypoint: ["/speaker"], environment: [] },
   ])
   for (const { name } of cluster.layout.nodes) {
-    const first = firstProcess(cluster.processes.pid(name))
+    const first = findInitProcess(cluster.processes.pid(name))
     // A node has a /tmp of its own.
     fs.copyFileSync(file, `/proc/${first}/root/tmp/programs.tar`)
     const { code, error } = await cluster.inNode(name, "ctr", ["-n", "k8s.io", "images", "import", "/tmp/programs.tar"])
@@ -109,9 +109,9 @@ async function installMetalLB(cluster: DevCluster, directory: string): Promise<v
 
 const isDone = await onCluster("memory", async (cluster) => {
   await installTroupe(cluster)
-  await cluster.apply([application(cluster.layout.nodes.length)])
-  await cluster.apply(configuration(cluster.layout).filter(({ kind }) => options.bgp || kind !== "BGPPeer"))
-  const { ipv4 } = await addService(cluster, "web")
+  await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
+  await cluster.apply(buildLabConfiguration(cluster.layout).filter(({ kind }) => options.bgp || kind !== "BGPPeer"))
+  const { ipv4 } = await addClusterService(cluster, "web")
   if (options.services > 1) await addManyServices(cluster, options.services - 1)
   await measure(cluster, "Troupe", ipv4)
   if (options.metallb === "") return

@@ -3,11 +3,11 @@
 // the first lab has finished all rounds, which takes about 40 s even with `--seconds 2`.
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
-import { preflight } from "../lab/lock.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
-import { layout } from "../lab/layout.ts"
-import { layer2Pool, service } from "../lab/objects.ts"
-import { serviceIps } from "../lab/observe.ts"
+import { createLabLayout } from "../lab/layout.ts"
+import { buildLayer2Pool, buildService } from "../lab/objects.ts"
+import { getServiceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -16,14 +16,14 @@ import { readThreadCpuTimes } from "./support/threads.ts"
 const values = parseBenchOptions({ nodes: 3, services: 200, seconds: 60, rounds: 3, liveness: "both", name: "rest" })
 
 /** 200 addresses of a documentation range that no host of the lab has. */
-const pool = layer2Pool("rest", ["198.51.100.0/24"])
+const pool = buildLayer2Pool("rest", ["198.51.100.0/24"])
 
 async function fill(lab: Lab, liveness: boolean): Promise<void> {
   for (const object of pool) await lab.kube.apply(object)
-  for (let i = 0; i < values.services; i++) await lab.kube.apply(service(`rest-${i}`))
+  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildService(`rest-${i}`))
   await until("an address for every Service", 60_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
-    return services.filter((one) => serviceIps(one).length > 0).length === values.services ? true : undefined
+    return services.filter((one) => getServiceIps(one).length > 0).length === values.services ? true : undefined
   })
   await until("speakers that know each other", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
@@ -63,10 +63,10 @@ async function measure(lab: Lab): Promise<Shares> {
 const median = (numbers: readonly number[]): number =>
   [...numbers].sort((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? Number.NaN
 
-await preflight()
+await checkPrerequisites()
 for (const liveness of values.liveness === "both" ? [false, true] : [values.liveness === "on"]) {
   const lab = await startLab(
-    layout(values.name, values.nodes),
+    createLabLayout(values.name, values.nodes),
     { report: () => undefined },
     { speakerFlags: liveness ? [] : ["--layer2-liveness=false"] },
   )

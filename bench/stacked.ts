@@ -7,9 +7,9 @@
 // kube-controller-manager and Troupe's controller. Each run prints the roles that the node really had, and the controllers' log.
 import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { routeApi, shellOn, stackedPackages } from "../dev-cluster/stacked.ts"
-import { addService, installTroupe } from "../dev-cluster/troupe.ts"
-import { arpAnswerer } from "../lab/actions.ts"
+import { routeApi, runShellOnHost, stackedPackages } from "../dev-cluster/stacked.ts"
+import { addClusterService, installTroupe } from "../dev-cluster/troupe.ts"
+import { waitForArpReply } from "../lab/actions.ts"
 import type { Host } from "../lab/layout.ts"
 import { until } from "../lab/wait.ts"
 import { lose, restore } from "./dead-node/loss.ts"
@@ -46,7 +46,7 @@ async function measure(cluster: DevCluster, role: string, ipByNode: ReadonlyMap<
     await until(
       `${victim.name} to announce ${ip}`,
       60_000,
-      async () => (await arpAnswerer(cluster, ip)) === victim.name,
+      async () => (await waitForArpReply(cluster, ip)) === victim.name,
       500,
     )
     actualRoles = Object.entries(await findLeaders(cluster)).flatMap(([name, node]) =>
@@ -65,7 +65,7 @@ async function measure(cluster: DevCluster, role: string, ipByNode: ReadonlyMap<
 }
 
 const countUpdates = (node: Host) =>
-  shellOn(node, "curl --silent 127.0.0.1:17472/metrics | grep ^metallb_k8s_client_updates_total")
+  runShellOnHost(node, "curl --silent 127.0.0.1:17472/metrics | grep ^metallb_k8s_client_updates_total")
 
 /** Prints an upper bound for the time that a speaker's watches were stalled: it includes the time until the EndpointSlices change. */
 async function printFirstUpdate(node: Host, countBefore: string, lost: Promise<number>): Promise<void> {
@@ -99,10 +99,10 @@ async function retry<T>(step: () => Promise<T>, attempts = 4): Promise<T> {
 async function measureAll(cluster: DevCluster): Promise<void> {
   await retry(() => installTroupe(cluster, "--set", "controller.deadNodes=fence"))
   const web = await retry(() => addWeb(cluster))
-  const ipByNode = new Map([[await arpAnswerer(cluster, web), web]])
+  const ipByNode = new Map([[await waitForArpReply(cluster, web), web]])
   for (let i = 0; ipByNode.size < cluster.layout.nodes.length; i++) {
-    const { ipv4 } = await addService(cluster, `web-${i}`)
-    ipByNode.set(await arpAnswerer(cluster, ipv4), ipv4)
+    const { ipv4 } = await addClusterService(cluster, `web-${i}`)
+    ipByNode.set(await waitForArpReply(cluster, ipv4), ipv4)
   }
   let restoreNode = async () => {}
   for (let run = 0; run < options.runs; run++)

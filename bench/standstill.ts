@@ -9,7 +9,7 @@ import { setTimeout } from "node:timers/promises"
 import { run } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { steadyClient } from "../dev-cluster/steady-client.ts"
+import { startSteadyClient } from "../dev-cluster/steady-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import { listDeadNodeEvents } from "./false-fences/deaths.ts"
 import { stopProcesses } from "./false-fences/disturbances.ts"
@@ -39,7 +39,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
   await setTimeout(settledMs)
   const node = cluster.layout.nodes.at(-1)?.name ?? ""
   const before = await listDeadNodeEvents(cluster)
-  const client = steadyClient(cluster.layout.client.namespace, ip)
+  const client = startSteadyClient(cluster.layout.client.namespace, ip)
   try {
     const answers = () => client.results.filter(({ answer }) => answer === node)
     await until(`answers of ${node}`, 30_000, async () => answers().length > 5)

@@ -2,9 +2,9 @@
 // nact is the baseline where it is comparable.
 import { dispatch, query, type Ref, spawn as spawnNact, start as startNactSystem, stop as stopNact } from "nact"
 import type { Actor } from "../supervision/actor.ts"
-import { realEnvironment } from "../supervision/real-environment.ts"
+import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import { refTo, startSystem, type System } from "../supervision/system.ts"
+import { createActorRef, startSystem, type System } from "../supervision/system.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 parseBenchOptions({})
@@ -66,11 +66,11 @@ const parent: Actor<number, number, number> = {
 }
 
 async function withTree<T>(children: number, use: (system: System, all: ActorRef<number | "crash">[]) => Promise<T>) {
-  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
+  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log })
   counts.started = 0
   system.spawn({ id: "parent", actor: parent, config: children, mailbox: unlimited })
   await until(() => counts.started === children)
-  const all = Array.from({ length: children }, (_, n) => refTo<number | "crash">(`/parent/${n}`))
+  const all = Array.from({ length: children }, (_, n) => createActorRef<number | "crash">(`/parent/${n}`))
   try {
     return await use(system, all)
   } finally {
@@ -163,7 +163,7 @@ const player: Actor<undefined, undefined, Ball> = {
 const exchanges = 100_000
 /** The round-trip time in microseconds. */
 const pingPong = async () => {
-  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
+  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log })
   const a = system.spawn({ id: "a", actor: player, config: undefined })
   const b = system.spawn({ id: "b", actor: player, config: undefined })
   await nextIteration()
@@ -211,7 +211,7 @@ async function latencies(ask: () => Promise<unknown>): Promise<number[]> {
 }
 const quantile = (sorted: readonly number[], share: number) => sorted[Math.floor(sorted.length * share)] ?? Number.NaN
 const ask = (share: number) => async () => {
-  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
+  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log })
   const ref = system.spawn({ id: "a", actor: answerer, config: undefined })
   const sorted = await latencies(() => system.ask<Request, number>(ref, (replyTo) => ({ replyTo }), 1_000))
   await system.stop()
@@ -230,7 +230,7 @@ const nactAsk = (share: number) => async () => {
 
 /** Measures the delay of a 10 ms timer while all actors are busy, in milliseconds. */
 const lateness = async () => {
-  const system = startSystem({ name: "bench", environment: realEnvironment(), log })
+  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log })
   const busy: Actor<undefined, undefined, "go"> = {
     kind: "busy",
     start: (_config, context) => context.send(context.self, "go") as undefined,
@@ -255,15 +255,25 @@ const number = (value: number) =>
   value >= 10_000 ? Math.round(value).toLocaleString("en").replaceAll(",", " ") : value.toFixed(value < 10 ? 2 : 0)
 const rows: [string, string, () => Promise<number>, (() => Promise<number>)?][] = [
   ["idle actor, heap", "bytes", memory, nactMemory],
-  ["messages to one actor", "1/s", rate(1, 200_000, (all) => all[0] ?? refTo("/")), nactRate(1, 200_000, false)],
-  ["… to one of 10 000 children", "1/s", rate(many, 200_000, (all) => all[7] ?? refTo("/"))],
+  [
+    "messages to one actor",
+    "1/s",
+    rate(1, 200_000, (all) => all[0] ?? createActorRef("/")),
+    nactRate(1, 200_000, false),
+  ],
+  ["… to one of 10 000 children", "1/s", rate(many, 200_000, (all) => all[7] ?? createActorRef("/"))],
   [
     "… to all of 10 000 children in turn",
     "1/s",
-    rate(many, 200_000, (all, n) => all[n % many] ?? refTo("/")),
+    rate(many, 200_000, (all, n) => all[n % many] ?? createActorRef("/")),
     nactRate(many, 200_000, false),
   ],
-  ["… to the parent of 10 000 children", "1/s", rate(many, 200_000, () => refTo("/parent")), nactRate(many, 500, true)],
+  [
+    "… to the parent of 10 000 children",
+    "1/s",
+    rate(many, 200_000, () => createActorRef("/parent")),
+    nactRate(many, 500, true),
+  ],
   ["spawn, 10 000 children", "1/s", spawns],
   ["restarts, 10 000 children", "1/s", restarts],
   ["ping-pong, there and back", "µs", pingPong, nactPingPong],

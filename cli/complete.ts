@@ -1,5 +1,5 @@
 import type { Command, Option } from "commander"
-import { type ResourceType, resourceTypeOf, typeNames } from "../admin/connect/target.ts"
+import { type ResourceType, parseResourceType, resourceTypeNames } from "../admin/connect/target.ts"
 import { normalizeArguments } from "./command.ts"
 import type { NameKind } from "./live-names.ts"
 
@@ -24,24 +24,24 @@ const optionKinds: Readonly<Record<string, NameKind>> = {
 }
 
 /** Returns the candidates for the last word. An empty list lets the shell offer files. */
-export async function completions(program: Command, words: readonly string[]): Promise<readonly string[]> {
+export async function listCompletions(program: Command, words: readonly string[]): Promise<readonly string[]> {
   const last = words.at(-1) ?? ""
   return (await candidates(parseLine(program, words.slice(0, -1)), last)).filter((one) => one.startsWith(last))
 }
 
 async function candidates({ command, pending, values, operands }: Line, last: string): Promise<readonly string[]> {
   const live = async (kind: NameKind | undefined) =>
-    kind === undefined ? [] : (await import("./live-names.ts")).liveNames(kind, values)
+    kind === undefined ? [] : (await import("./live-names.ts")).fetchCompletionNames(kind, values)
   if (pending !== undefined) return pending.argChoices ?? live(optionKinds[pending.attributeName()])
   if (last.startsWith("-"))
     return [...optionsOf(command).flatMap(({ long, hidden }) => (hidden ? [] : (long ?? []))), "--help"]
   const types = argumentTypes[command.name()] ?? []
-  const typeOf = (word: string) => types.find((type) => type === resourceTypeOf(word))
+  const typeOf = (word: string) => types.find((type) => type === parseResourceType(word))
   if (operands.length > 0) return live(typeOf(operands.join(" ")))
   const [prefix = ""] = last.split("/")
   if (last.includes("/") && typeOf(prefix) !== undefined)
     return (await live(typeOf(prefix))).map((name) => `${prefix}/${name}`)
-  if (command.name() === "get") return types.map((type) => typeNames[type][0])
+  if (command.name() === "get") return types.map((type) => resourceTypeNames[type][0])
   return [
     ...subcommandsOf(command).map((one) => one.name()),
     ...(types.length > 1 ? types : []),

@@ -7,20 +7,20 @@ import type { TroupeCommand } from "./command.ts"
 export const clusterFlags = ["kubeconfig", "context", "lab"]
 
 /** Adds the options that select a cluster. */
-export const clusterOptions = (command: TroupeCommand): TroupeCommand =>
+export const addClusterOptions = (command: TroupeCommand): TroupeCommand =>
   command
     .option("--kubeconfig <path>", "Kubeconfig file (default: as kubectl)")
     .option("--context <name>", "Kubeconfig context")
     .option("--lab <name>", "Use this lab on this machine")
 
 /** Returns the option --troupe-namespace, without a default. */
-export const troupeNamespaceOption = (): Option =>
+export const createTroupeNamespaceOption = (): Option =>
   new Option("--troupe-namespace <name>", "Namespace in which Troupe runs (default: detected)")
 
 /** Adds the options that select a cluster and an installation. `troupeNamespace` is always set when the action runs. */
-export const installationOptions = (command: TroupeCommand): TroupeCommand =>
-  clusterOptions(command)
-    .addOption(troupeNamespaceOption())
+export const addInstallationOptions = (command: TroupeCommand): TroupeCommand =>
+  addClusterOptions(command)
+    .addOption(createTroupeNamespaceOption())
     .hook("preAction", async (_, action) => {
       const { defaultTroupeNamespace, findTroupeNamespace } = await import("../admin/connect/troupe-namespace.ts")
       const options = action.optsWithGlobals()
@@ -37,14 +37,14 @@ export const installationOptions = (command: TroupeCommand): TroupeCommand =>
     })
 
 /** Adds the options that select daemons. */
-export const daemonOptions = (command: TroupeCommand): TroupeCommand =>
-  installationOptions(command)
+export const addDaemonOptions = (command: TroupeCommand): TroupeCommand =>
+  addInstallationOptions(command)
     .option("--node <name>", "Only the speaker on this node")
     .addOption(new Option("--socket <path>", "Connect to this debug socket").conflicts([...clusterFlags, "address"]))
     .addOption(new Option("--address <host:port>", "Connect to this health port").conflicts(clusterFlags))
 
 /** Adds -n, -A and -l. As in kubectl, -A overrides -n. */
-export const serviceOptions = (command: TroupeCommand): TroupeCommand =>
+export const addServiceOptions = (command: TroupeCommand): TroupeCommand =>
   command
     .option("-n, --namespace <name>", "Namespace of the Services")
     .option("-A, --all-namespaces", "Services in all namespaces")
@@ -57,7 +57,7 @@ export const serviceOptions = (command: TroupeCommand): TroupeCommand =>
  * Accepts -n and -A on a command that selects no Services, as kubectl does for cluster-scoped resources. An -n other than
  * Troupe's namespace gets a warning, or an error where the command deletes something.
  */
-export const clusterScoped = (command: TroupeCommand, mismatch: "warn" | "refuse" = "warn"): TroupeCommand =>
+export const markClusterScoped = (command: TroupeCommand, mismatch: "warn" | "refuse" = "warn"): TroupeCommand =>
   command
     .addOption(new Option("-n, --namespace <name>").hideHelp())
     .addOption(new Option("-A, --all-namespaces").hideHelp())
@@ -71,20 +71,20 @@ export const clusterScoped = (command: TroupeCommand, mismatch: "warn" | "refuse
     })
 
 /** Adds --wait and --timeout. */
-export const waitOptions = (command: TroupeCommand): TroupeCommand =>
+export const addWaitOptions = (command: TroupeCommand): TroupeCommand =>
   command.option("--wait", "Repeat until all checks pass").option("--timeout <duration>", "Time limit", "5m")
 
 /** Returns the option --lb-class. */
-export const loadBalancerClassOption = (): Option =>
+export const createLoadBalancerClassOption = (): Option =>
   new Option("--lb-class <class>", "The controller's --lb-class (default: read from its Pod)")
 
 const outputs = ["text", "wide", "json", "yaml"] as const
 
 /** An output format. `wide` is `text` with more details, if the command has any. */
-export type Output = (typeof outputs)[number]
+export type OutputFormat = (typeof outputs)[number]
 
 /** Returns the option -o, whose default is `text`. */
-export const outputOption = (): Option =>
+export const createOutputOption = (): Option =>
   new Option("-o, --output <format>", "Output format").choices(outputs).default("text")
 
 /** Help text for commands that read a cluster. */

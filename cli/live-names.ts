@@ -1,27 +1,30 @@
 import fs from "node:fs"
 import { parse } from "yaml"
 import { type ClusterOptions, withCluster } from "../admin/connect/cluster.ts"
-import { runningLabs } from "../admin/connect/local-labs.ts"
-import { fetchServices, type ServiceScope, serviceKeyOf } from "../admin/connect/select-services.ts"
+import { listRunningLabs } from "../admin/connect/local-labs.ts"
+import { fetchServices, type ServiceScope, getServiceKey } from "../admin/connect/select-services.ts"
 import type { ResourceType } from "../admin/connect/target.ts"
 import { findTroupeNamespace } from "../admin/connect/troupe-namespace.ts"
 import { listCollection } from "../admin/manifests/cluster.ts"
-import { namespaces, nodes } from "../kubernetes/client/collections.ts"
+import { namespaceCollection, nodeCollection } from "../kubernetes/client/collections.ts"
 import { configurationCollections } from "../kubernetes/client/facts/configuration.ts"
-import { listOf, objectAt, textOf } from "../kubernetes/client/json.ts"
+import { asArray, getObjectAt, asString } from "../kubernetes/client/json.ts"
 import { findDefaultConfig } from "../kubernetes/client/default-config.ts"
 
 /** The kinds of names that shell completion can list. */
 export type NameKind = ResourceType | "namespace" | "context" | "lab"
 
 /** Lists names for shell completion. Returns none on any error. Leaves out names that a shell would expand. */
-export async function liveNames(kind: NameKind, options: ClusterOptions & ServiceScope): Promise<readonly string[]> {
+export async function fetchCompletionNames(
+  kind: NameKind,
+  options: ClusterOptions & ServiceScope,
+): Promise<readonly string[]> {
   const names = await readNames(kind, options).catch(() => [])
   return names.filter((name) => /^[\w.:/@-]+$/.test(name))
 }
 
 async function readNames(kind: NameKind, options: ClusterOptions & ServiceScope): Promise<readonly string[]> {
-  if (kind === "lab") return runningLabs()
+  if (kind === "lab") return listRunningLabs()
   if (kind === "context") return contextNames(options)
   return withCluster(options, async (cluster) => {
     if (kind === "service") {
@@ -29,14 +32,16 @@ async function readNames(kind: NameKind, options: ClusterOptions & ServiceScope)
       const found = await fetchServices(cluster, undefined, options).catch(() =>
         fetchServices(cluster, undefined, { namespace: current }),
       )
-      return found.map(serviceKeyOf).map((key) => (key.startsWith(`${current}/`) ? key.slice(current.length + 1) : key))
+      return found
+        .map(getServiceKey)
+        .map((key) => (key.startsWith(`${current}/`) ? key.slice(current.length + 1) : key))
     }
     const collection =
       kind === "pool" || kind === "peer"
         ? configurationCollections(await findTroupeNamespace(options))[`${kind}s`]
-        : { node: nodes, namespace: namespaces }[kind]
+        : { node: nodeCollection, namespace: namespaceCollection }[kind]
     const listed = await listCollection(cluster, collection)
-    return "failure" in listed ? [] : listed.objects.map((object) => textOf(objectAt(object, "metadata")["name"]))
+    return "failure" in listed ? [] : listed.objects.map((object) => asString(getObjectAt(object, "metadata")["name"]))
   })
 }
 
@@ -44,6 +49,6 @@ function contextNames({ kubeconfig }: ClusterOptions): readonly string[] {
   const files = kubeconfig === undefined ? findDefaultConfig() : [kubeconfig]
   if (files === undefined || files === "pod") return []
   return files
-    .flatMap((file) => listOf(objectAt(parse(fs.readFileSync(file, "utf8")))["contexts"]))
-    .map((context) => textOf(objectAt(context)["name"]))
+    .flatMap((file) => asArray(getObjectAt(parse(fs.readFileSync(file, "utf8")))["contexts"]))
+    .map((context) => asString(getObjectAt(context)["name"]))
 }

@@ -1,8 +1,8 @@
 import { UsageError, UserError } from "../common/user-error.ts"
-import { completions } from "./complete.ts"
+import { listCompletions } from "./complete.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError, exitOnOutputError, print } from "../common/output.ts"
-import { troupeProgram } from "./program.ts"
+import { createTroupeProgram } from "./program.ts"
 import { normalizeArguments, type TroupeCommand } from "./command.ts"
 
 const completionTimeoutMs = 5_000
@@ -17,14 +17,14 @@ async function main(args: readonly string[]): Promise<number> {
 
   exitOnOutputError()
   let code: number = exitCode.ok
-  const program = troupeProgram((result) => {
+  const program = createTroupeProgram((result) => {
     code = result
   })
   // The scripts of `troupe completion` call this.
   if (args[0] === "__complete") {
     // An unreachable cluster must not block the shell.
     setTimeout(() => process.exit(), completionTimeoutMs).unref()
-    for (const word of await completions(program, args.slice(1))) print(word)
+    for (const word of await listCompletions(program, args.slice(1))) print(word)
     return exitCode.ok
   }
   program.hook("preAction", (_, action) => {

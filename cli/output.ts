@@ -1,9 +1,10 @@
 import { stringify } from "yaml"
 import { escapeControlCharacters } from "../common/plain-text.ts"
-import type { Output } from "./connect-options.ts"
+import type { OutputFormat } from "./connect-options.ts"
 
 /** Returns true for the formats that programs read. */
-export const isStructured = (output: Output): output is "json" | "yaml" => output === "json" || output === "yaml"
+export const isStructuredOutput = (output: OutputFormat): output is "json" | "yaml" =>
+  output === "json" || output === "yaml"
 
 /** Prints a value as JSON or YAML, with the same fields in both. */
 export function printStructured(format: "json" | "yaml", value: unknown): void {

@@ -14,7 +14,7 @@ const pollMs = 500
  * Parses --timeout into milliseconds.
  * @throws {UserError} if it is invalid or negative.
  */
-export function timeoutMsOf({ timeout }: Pick<WaitOptions, "timeout">): number {
+export function parseTimeoutMs({ timeout }: Pick<WaitOptions, "timeout">): number {
   const timeoutMs = parseDurationMs(timeout)
   if (timeoutMs === undefined || timeoutMs < 0)
     throw new UserError(`--timeout ${timeout}: expected a duration such as 30s or 1m`)
@@ -27,7 +27,7 @@ export async function repeatUntilOk<T>(
   check: () => Promise<T>,
   isOk: (answer: T) => boolean,
 ): Promise<T> {
-  const endMs = performance.now() + (waiting.wait === true ? timeoutMsOf(waiting) : 0)
+  const endMs = performance.now() + (waiting.wait === true ? parseTimeoutMs(waiting) : 0)
   for (;;) {
     const answer = await check()
     if (isOk(answer) || performance.now() >= endMs) return answer

@@ -1,8 +1,8 @@
 import { type Ip, parseIp } from "../protocols/ip.ts"
-import { encryptionOverheadBytes, metallbKeys } from "../protocols/memberlist/encryption.ts"
+import { encryptionOverheadBytes, deriveMetallbKeys } from "../protocols/memberlist/encryption.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import { type ProfileName, type Settings, settingsOf } from "./swim/settings.ts"
-import type { Endpoint } from "./swim/state.ts"
+import { type ProfileName, type SwimSettings, resolveSwimSettings } from "./swim/settings.ts"
+import type { GossipEndpoint } from "./swim/state.ts"
 import type { NodeMeta } from "./node-meta.ts"
 
 /** The gossip actor's configuration. It must survive structured cloning. */
@@ -17,7 +17,7 @@ export interface GossipConfig {
   /** The raw content of MetalLB's secret, from which the AES-256 key is derived. Absent or empty disables encryption. */
   readonly secretKey?: Uint8Array | string
   /** A profile name, or overrides of the LAN profile. */
-  readonly profile: ProfileName | Partial<Settings>
+  readonly profile: ProfileName | Partial<SwimSettings>
   /**
    * Ignores all traffic until the first `peers` message. Otherwise a speaker that has not reached the API server could
    * be elected for addresses that it does not know.
@@ -31,13 +31,13 @@ export interface GossipConfig {
 
 export interface ResolvedGossipConfig {
   readonly name: string
-  readonly bind: Endpoint
+  readonly bind: GossipEndpoint
   /** Port 0 stands for the bound port. */
   readonly advertise: { readonly address: Ip; readonly port: number }
   readonly secrets: readonly Uint8Array[]
   readonly keys: readonly Uint8Array[]
   readonly label: Uint8Array
-  readonly settings: Settings
+  readonly settings: SwimSettings
   readonly overheadBytes: number
   readonly nodeMeta: NodeMeta | undefined
   readonly silentUntilPeers: boolean
@@ -62,11 +62,11 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
     return err(`gossip: advertise.address is required, because other nodes cannot connect to ${address}`)
 
   const secret = typeof secretKey === "string" ? Buffer.from(secretKey) : secretKey
-  const keys = secret && secret.length > 0 ? metallbKeys(secret) : []
+  const keys = secret && secret.length > 0 ? deriveMetallbKeys(secret) : []
   const label = Uint8Array.from(Buffer.from(config.label ?? ""))
   if (label.length > 255) return err(`gossip: label has ${label.length} bytes; the maximum is 255`)
 
-  const settings = settingsOf(profile)
+  const settings = resolveSwimSettings(profile)
   const error = validateSettings(settings)
   if (error) return err(`gossip: ${error}`)
   const encrypts = keys.length > 0 && settings.gossipVerifyOutgoing
@@ -85,7 +85,7 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
   })
 }
 
-function validateSettings(settings: Settings): string | undefined {
+function validateSettings(settings: SwimSettings): string | undefined {
   for (const [field, value] of Object.entries(settings)) {
     if (typeof value === "boolean") continue
     if (!Number.isFinite(value) || value < 0) return `${field} must be a number of at least 0, not ${value}`
@@ -96,7 +96,7 @@ function validateSettings(settings: Settings): string | undefined {
 }
 
 /** Parses `192.0.2.1`, `192.0.2.1:7946`, `2001:db8::1` or `[2001:db8::1]:7946`. Returns undefined for other text. */
-export function parsePeer(text: string, defaultPort: number): Endpoint | undefined {
+export function parsePeer(text: string, defaultPort: number): GossipEndpoint | undefined {
   const bare = parseIp(text)
   if (bare) return { address: bare, port: defaultPort }
   const parts = /^(?:\[(?<six>[^\]]+)\]|(?<four>[\d.]+)):(?<port>\d{1,5})$/.exec(text)?.groups

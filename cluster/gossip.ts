@@ -1,31 +1,31 @@
 import { decodePacket, encodePacket, type PacketSecurity } from "../protocols/memberlist/packet.ts"
-import { metallbKeys, type Sealing } from "../protocols/memberlist/encryption.ts"
+import { deriveMetallbKeys, type Sealing } from "../protocols/memberlist/encryption.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { NetworkError, TcpListener, UdpPort } from "../supervision/environment.ts"
 import { type GossipConfig, parsePeer, type ResolvedGossipConfig, resolveGossipConfig } from "./gossip-config.ts"
 import {
-  addressText,
-  type Effect,
-  type Endpoint,
-  type Event,
-  initialState,
-  membersOf,
-  type State as MachineState,
+  formatNodeAddress,
+  type SwimEffect,
+  type GossipEndpoint,
+  type SwimEvent,
+  initialSwimState,
+  listMembers,
+  type SwimState as MachineState,
 } from "./swim/state.ts"
 import { step } from "./swim/step.ts"
 import { KnownRing } from "./known-ring.ts"
 import type { GossipCommand, GossipCounters, GossipKeys, Members, VerifyRequest } from "./messages.ts"
-import { openSockets } from "./sockets.ts"
+import { openGossipSockets } from "./sockets.ts"
 import { encodeNodeMeta } from "./node-meta.ts"
 import { PeerKeys } from "./peer-keys.ts"
-import { Streams } from "./streams.ts"
+import { GossipStreams } from "./streams.ts"
 import { ErrorCounter } from "./error-counter.ts"
 
 /** Messages from the actor's own sockets and timers. */
 type Internal =
-  | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: Endpoint; readonly number: number }
-  | { readonly kind: "machine"; readonly event: Event }
+  | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: GossipEndpoint; readonly number: number }
+  | { readonly kind: "machine"; readonly event: SwimEvent }
   | { readonly kind: "stream-deadline"; readonly exchange: string }
   | { readonly kind: "error"; readonly reason: string; readonly detail: string }
   | { readonly kind: "listener-failed"; readonly error: NetworkError }
@@ -42,7 +42,7 @@ interface GossipState {
   readonly inbound: { open: boolean }
   readonly udp: UdpPort
   readonly listener: TcpListener
-  readonly streams: Streams
+  readonly streams: GossipStreams
   readonly ring: KnownRing
   readonly peerKeys: PeerKeys
   readonly errorCounter: ErrorCounter
@@ -111,8 +111,8 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
       case "node-meta":
         return advance(state, { kind: "meta", meta: encodeNodeMeta(message.nodeMeta) }, context)
       case "keyring": {
-        const active = message.keyring.active.flatMap(metallbKeys)
-        state.security.keys = [...active, ...message.keyring.retired.flatMap(metallbKeys)]
+        const active = message.keyring.active.flatMap(deriveMetallbKeys)
+        state.security.keys = [...active, ...message.keyring.retired.flatMap(deriveMetallbKeys)]
         state.peerKeys.replace(active)
         return publishKeys({ ...state, secrets: [...message.keyring.active, ...message.keyring.retired] }, context)
       }
@@ -141,12 +141,12 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const { settings, keys, label } = config
   const security = { keys, label, acceptPlain: !settings.gossipVerifyIncoming }
   const inbound = { open: !config.silentUntilPeers }
-  const dispatch = (event: Event) => context.send(self, { kind: "machine", event })
+  const dispatch = (event: SwimEvent) => context.send(self, { kind: "machine", event })
   const ring = new KnownRing()
   const peerKeys = new PeerKeys(keys)
   const errorCounter = new ErrorCounter(log)
   const datagrams = { received: 0, read: 0 }
-  const streams = new Streams({
+  const streams = new GossipStreams({
     network: environment.network,
     security,
     compress: settings.enableCompression,
@@ -164,7 +164,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
       settled: (exchange) => timers.cancel(`stream/${exchange}`),
     },
   })
-  const { udp, listener } = await openSockets(
+  const { udp, listener } = await openGossipSockets(
     environment.network,
     config.bind,
     {
@@ -194,7 +194,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const state: GossipState = {
     config,
     security,
-    machine: initialState({
+    machine: initialSwimState({
       name: config.name,
       advertise,
       settings,
@@ -232,13 +232,13 @@ function verify(state: GossipState, request: VerifyRequest, context: Gossip): Go
   const id = String(lastVerifyId)
   const verifying = new Map([...state.verifying, [id, request]])
   const { name, at, timeoutMs } = request
-  const event: Event = { kind: "verify", id, node: name, ...(at && { at }), timeoutMs }
+  const event: SwimEvent = { kind: "verify", id, node: name, ...(at && { at }), timeoutMs }
   return advance({ ...state, lastVerifyId, verifying }, event, context)
 }
 
 const isUnspecified = (address: string): boolean => address === "0.0.0.0" || address === "::"
 
-function onPacket(state: GossipState, bytes: Uint8Array, from: Endpoint, context: Gossip): GossipState {
+function onPacket(state: GossipState, bytes: Uint8Array, from: GossipEndpoint, context: Gossip): GossipState {
   const next = { ...state, packetsReceived: state.packetsReceived + 1 }
   const decoded = decodePacket(bytes, { ...state.security, fits: (key) => state.peerKeys.record(from.address, key) })
   const errors = decoded.ok ? decoded.value.errors : [decoded.error]
@@ -247,7 +247,7 @@ function onPacket(state: GossipState, bytes: Uint8Array, from: Endpoint, context
   return advance(next, { kind: "packet", messages: decoded.value.messages, from }, context)
 }
 
-function advance(state: GossipState, event: Event, context: Gossip): GossipState {
+function advance(state: GossipState, event: SwimEvent, context: Gossip): GossipState {
   const [machine, effects] = step(
     state.machine,
     event,
@@ -261,7 +261,7 @@ function advance(state: GossipState, event: Event, context: Gossip): GossipState
   return changed ? schedulePublish(next, context) : next
 }
 
-function perform(state: GossipState, effect: Effect, context: Gossip): GossipState {
+function perform(state: GossipState, effect: SwimEffect, context: Gossip): GossipState {
   const { streams, config } = state
   switch (effect.kind) {
     case "send": {
@@ -320,10 +320,10 @@ const nodeEvents = { join: "NodeJoin", leave: "NodeLeave", update: "NodeUpdate" 
 
 function logMemberEvent(
   state: GossipState,
-  { event, node }: Extract<Effect, { kind: "member-event" }>,
+  { event, node }: Extract<SwimEffect, { kind: "member-event" }>,
   context: Gossip,
 ): void {
-  const address = addressText(node.addr)
+  const address = formatNodeAddress(node.addr)
   if (event === "conflict")
     return recordError(state, "name-conflict", `${node.name} is also claimed at ${address} port ${node.port}`, context)
   context.log.info("node event - forcing sync", {
@@ -333,7 +333,7 @@ function logMemberEvent(
   })
 }
 
-function logJoin({ expected, joined, errors }: Extract<Effect, { kind: "join-ended" }>, context: Gossip): void {
+function logJoin({ expected, joined, errors }: Extract<SwimEffect, { kind: "join-ended" }>, context: Gossip): void {
   if (joined < expected)
     context.log.error("partial join", { op: "memberDiscovery", joined, expected, error: errors.join("; ") })
   else context.log.info("memberlist join successfully", { op: "Member detection", "number of other nodes": joined })
@@ -347,8 +347,8 @@ function sealing(
   return key && settings.gossipVerifyOutgoing ? { key, nonce: context.environment.random.bytes(12) } : undefined
 }
 
-function peersOf(state: GossipState, addresses: readonly string[], context: Gossip): Endpoint[] {
-  const peers = new Map<string, Endpoint>()
+function peersOf(state: GossipState, addresses: readonly string[], context: Gossip): GossipEndpoint[] {
+  const peers = new Map<string, GossipEndpoint>()
   for (const text of addresses) {
     const peer = parsePeer(text, state.machine.advertise.port)
     if (peer) peers.set(`${peer.address} ${peer.port}`, peer)
@@ -372,7 +372,7 @@ function schedulePublish(state: GossipState, context: Gossip): GossipState {
 }
 
 function publishMembers(state: GossipState, context: Gossip): GossipState {
-  if (state.subscriber) context.send(state.subscriber, { kind: "members", members: membersOf(state.machine) })
+  if (state.subscriber) context.send(state.subscriber, { kind: "members", members: listMembers(state.machine) })
   context.timers.cancel("publish-members")
   return { ...state, publishedMs: context.environment.clock.monotonicMs() }
 }

@@ -1,12 +1,12 @@
-import { endpointOf, type State } from "./swim/state.ts"
+import { getNodeEndpoint, type SwimState } from "./swim/state.ts"
 
 /** The addresses of members and expected peers. Their streams are evicted last. */
 export class KnownRing {
-  #machine: State | undefined
+  #machine: SwimState | undefined
   /** Computed lazily, because every membership change invalidates it. */
   #addresses: ReadonlySet<string> | undefined
 
-  update(machine: State, hasMembershipChanged: boolean): void {
+  update(machine: SwimState, hasMembershipChanged: boolean): void {
     this.#machine = machine
     if (hasMembershipChanged) this.#addresses = undefined
   }
@@ -23,7 +23,7 @@ export class KnownRing {
 
   #allAddresses(): ReadonlySet<string> {
     const { nodes, peers = [] } = this.#machine ?? {}
-    const members = [...(nodes?.values() ?? [])].map(endpointOf)
+    const members = [...(nodes?.values() ?? [])].map(getNodeEndpoint)
     return new Set([...members, ...peers].map(({ address }) => address))
   }
 }

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto"
 import { formatMac, parseMac } from "../protocols/ethernet/mac.ts"
-import { familyOf, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
-import { bitsOf, parsePrefix, prefixAround } from "../protocols/prefix.ts"
+import { getIpFamily, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
+import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 
 /**
  * Section types of node metadata. A section is a type byte, a two-byte length and the content, in network byte order. Unknown
@@ -112,13 +112,16 @@ function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
     const length = code < ipv6From ? code : code - ipv6From
     const used = Math.ceil(length / 8)
     const leading = bytes.subarray(at + 3, at + 3 + used)
-    if (length > bitsOf(family) || leading.length < used) return undefined
+    if (length > getAddressBits(family) || leading.length < used) return undefined
     const full = new Uint8Array(family === "ipv4" ? 4 : 16)
     full.set(leading)
     const ip = ipFromBytes(full)
     // Skip IPv4-mapped prefixes.
-    if (ip !== undefined && familyOf(ip) === family) {
-      list.push({ interface: ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0), prefix: prefixAround(ip, length).text })
+    if (ip !== undefined && getIpFamily(ip) === family) {
+      list.push({
+        interface: ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0),
+        prefix: toEnclosingPrefix(ip, length).text,
+      })
     }
     at += 3 + used
   }
@@ -187,7 +190,7 @@ export interface NodeMeta {
 
 /** The links of a node that are administratively down or have no carrier. */
 export interface DownLinks {
-  /** The `interfaceTag` of each such link that an L2Advertisement names. */
+  /** The `hashInterfaceName` of each such link that an L2Advertisement names. */
   readonly interfaces: readonly number[]
   /** The subnets that only these links reach. */
   readonly subnets: readonly MetaSubnet[]
@@ -200,14 +203,14 @@ export interface MetaSubnets {
   readonly complete: boolean
 }
 export interface MetaSubnet {
-  /** The `interfaceTag` of the interface's name. */
+  /** The `hashInterfaceName` of the interface's name. */
   readonly interface: number
   /** A CIDR, such as `192.0.2.0/24`. */
   readonly prefix: string
 }
 /** A node's claim to an address with the `sticky` policy. */
 export interface MetaClaim {
-  /** The `addressTag` of the claimed address. */
+  /** The `hashAddress` of the claimed address. */
   readonly address: number
   /** From 1 to 65535. A node that takes the address over uses the highest known epoch plus one. */
   readonly epoch: number
@@ -254,9 +257,9 @@ export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefin
 }
 
 /** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
-export const interfaceTag = (name: string): number => tag(name, 2)
+export const hashInterfaceName = (name: string): number => tag(name, 2)
 /** Returns a 24-bit hash of an address. After a collision, a claim covers both addresses, consistently on all nodes. */
-export const addressTag = (ip: string): number => tag(ip, 3)
+export const hashAddress = (ip: string): number => tag(ip, 3)
 
 const tag = (text: string, bytes: number): number =>
   Number.parseInt(hash("sha256", text, "hex").slice(0, 2 * bytes), 16)

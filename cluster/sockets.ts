@@ -10,7 +10,7 @@ import type {
 /** With port 0, the UDP port that the kernel selects may be in use for TCP. Binding is then retried. */
 const MAX_BIND_ATTEMPTS = 20
 
-export interface Sockets {
+export interface GossipSockets {
   readonly udp: UdpPort
   readonly listener: TcpListener
 }
@@ -19,12 +19,12 @@ export interface Sockets {
  * Opens UDP and TCP on the same port.
  * @throws {Error} if either cannot be bound.
  */
-export async function openSockets(
+export async function openGossipSockets(
   network: Network,
   bind: Endpoint,
   onUdp: UdpHandlers,
   onTcp: ListenHandlers,
-): Promise<Sockets> {
+): Promise<GossipSockets> {
   for (let pick = 1; ; pick++) {
     const udp = await network.openUdp(bind, onUdp)
     if (!udp.ok) throw new Error(`gossip: cannot bind UDP ${bind.address} port ${bind.port}: ${udp.error.message}`)

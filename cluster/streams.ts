@@ -1,9 +1,9 @@
-import { maxRingSize, streamLimits } from "../protocols/memberlist/numbers.ts"
+import { maxRingSize, computeStreamLimits } from "../protocols/memberlist/numbers.ts"
 import type { Sealing } from "../protocols/memberlist/encryption.ts"
 import type { PushPull, StreamMessage } from "../protocols/memberlist/message.ts"
 import type { PacketSecurity } from "../protocols/memberlist/packet.ts"
 import {
-  errorReplyFor,
+  formatErrorReply,
   packStream,
   StreamDecoder,
   type StreamDirection,
@@ -12,7 +12,7 @@ import {
 import type { Network, TcpConnection, TcpHandlers } from "../supervision/environment.ts"
 import { type StreamUsage, inboundStreamLimits, selectEviction } from "./stream-eviction.ts"
 import type { KnownRing } from "./known-ring.ts"
-import type { Endpoint } from "./swim/state.ts"
+import type { GossipEndpoint } from "./swim/state.ts"
 import type { PeerKeys } from "./peer-keys.ts"
 
 export interface StreamsOptions {
@@ -60,7 +60,7 @@ const isSameTable = (a: PushPull, b: PushPull): boolean =>
   a.join === b.join && a.nodes.length === b.nodes.length && a.nodes.every((node, i) => node === b.nodes[i])
 
 /** Manages gossip's TCP streams. Each has one request, at most one reply, and a deadline. */
-export class Streams {
+export class GossipStreams {
   readonly #options: StreamsOptions
   readonly #streams = new Map<string, Stream>()
   /** The inbound streams, in arrival order. */
@@ -84,7 +84,7 @@ export class Streams {
     const exchange = `in/${++this.accepted}`
     const counts = { heldBytes: 0, excessBytes: 0 }
     const stream: InboundStream = { exchange, address, connection, inbound: true, hasReceived: false, ...counts }
-    const decoder = new StreamDecoder(this.#securityFor(address), "request", streamLimits(ring.size))
+    const decoder = new StreamDecoder(this.#securityFor(address), "request", computeStreamLimits(ring.size))
     this.#inbound.set(exchange, stream)
     this.#add(exchange, stream, inboundTimeoutMs)
     return {
@@ -103,7 +103,7 @@ export class Streams {
         stream.hasReceived = true
         if (result.ok) return on.request(exchange, result.value)
         on.onError(`stream-${result.error.kind}`, `from ${address}`)
-        const errorText = errorReplyFor(result.error)
+        const errorText = formatErrorReply(result.error)
         if (errorText === undefined) connection.end()
         else this.answer(exchange, { kind: "error", error: errorText })
       },
@@ -144,7 +144,7 @@ export class Streams {
     this.#remove(stream.exchange)
   }
 
-  open(exchange: string, to: Endpoint, message: StreamMessage, timeoutMs: number): void {
+  open(exchange: string, to: GossipEndpoint, message: StreamMessage, timeoutMs: number): void {
     const { on, network, peerKeys, sourceAddress } = this.#options
     this.opened++
     const stream: Stream = { connection: undefined, inbound: false, hasReceived: false }
@@ -160,7 +160,7 @@ export class Streams {
     const target = { ...to, timeoutMs: Math.max(1, timeoutMs), ...(sourceAddress ? { sourceAddress } : {}) }
     const connect = (attempt: 1 | 2): TcpConnection => {
       // This node chose the peer, so it accepts a reply of the maximum size.
-      const decoder = new StreamDecoder(this.#securityFor(to.address), "reply", streamLimits(maxRingSize))
+      const decoder = new StreamDecoder(this.#securityFor(to.address), "reply", computeStreamLimits(maxRingSize))
       const key = peerKeys.of(to.address)
       let isReplaced = false
       return network.connectTcp(target, {

@@ -7,7 +7,7 @@ export const truncateText = (text: string, length: number): string =>
   text.length <= length ? text : `${text.slice(0, length)}… (${text.length - length} more characters)`
 
 /** Like `escapeControlCharacters`, but also escapes line breaks, so that the text cannot add lines to the output. */
-export const singleLine = (text: string): string => escapeControlCharacters(text).replace(/[\n\u2028\u2029]/g, "\\n")
+export const toSingleLine = (text: string): string => escapeControlCharacters(text).replace(/[\n\u2028\u2029]/g, "\\n")
 
 /** Quotes a value that a tenant controls, such as an annotation. The result is one line of limited length. */
-export const quoted = (text: string): string => singleLine(JSON.stringify(truncateText(text, 100)))
+export const quoteText = (text: string): string => toSingleLine(JSON.stringify(truncateText(text, 100)))

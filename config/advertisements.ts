@@ -1,8 +1,8 @@
 import type { LabelSelector, NodeFacts } from "./facts.ts"
 import type { AddError } from "./validation-error.ts"
-import { quote, selectorText } from "./go-text.ts"
-import type { PoolDraft } from "./pools.ts"
-import { canonicalSelector, findDuplicate, matchesAny, findDuplicateSelector, validateSelector } from "./selector.ts"
+import { quote, formatSelector } from "./go-text.ts"
+import type { ParsedPool } from "./pools.ts"
+import { canonicalizeSelector, findDuplicate, matchesAny, findDuplicateSelector, validateSelector } from "./selector.ts"
 
 /** The selectors that L2Advertisement and BGPAdvertisement share. */
 export interface AdvertisementSelectors {
@@ -52,10 +52,10 @@ export function checkServiceSelectors(
   for (const selector of selectors) {
     const error = validateSelector(selector)
     if (error === undefined) continue
-    const inner = `invalid service selector ${selectorText(selector)}: ${error}`
+    const inner = `invalid service selector ${formatSelector(selector)}: ${error}`
     addError("serviceSelectors", `${inner}\nfailed to parse service selector for ${name}`)
   }
-  return selectors.toSorted((a, b) => (canonicalSelector(a) < canonicalSelector(b) ? -1 : 1))
+  return selectors.toSorted((a, b) => (canonicalizeSelector(a) < canonicalizeSelector(b) ? -1 : 1))
 }
 
 /**
@@ -64,9 +64,9 @@ export function checkServiceSelectors(
  */
 export function selectPools(
   spec: AdvertisementSelectors,
-  pools: ReadonlyMap<string, PoolDraft>,
+  pools: ReadonlyMap<string, ParsedPool>,
   addError: AddError,
-): PoolDraft[] {
+): ParsedPool[] {
   const { ipAddressPools = [], ipAddressPoolSelectors = [] } = spec
   if (ipAddressPools.length + ipAddressPoolSelectors.length === 0) return [...pools.values()]
   for (const selector of ipAddressPoolSelectors) {
@@ -80,5 +80,5 @@ export function selectPools(
 
 const badSelector = (selector: LabelSelector): string | undefined => {
   const error = validateSelector(selector)
-  return error === undefined ? undefined : `${error}\ninvalid label selector ${selectorText(selector)}`
+  return error === undefined ? undefined : `${error}\ninvalid label selector ${formatSelector(selector)}`
 }

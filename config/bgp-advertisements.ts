@@ -18,7 +18,7 @@ import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPAdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
 import { quote } from "./go-text.ts"
-import type { PoolDraft } from "./pools.ts"
+import type { ParsedPool } from "./pools.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
 
 type BGPFacts = ResourceFacts<BGPAdvertisementSpec>
@@ -26,7 +26,7 @@ type BGPFacts = ResourceFacts<BGPAdvertisementSpec>
 /** Returns the valid BGPAdvertisements by pool name, and appends to `errors` for the others. */
 export function readBGPAdvertisements(
   objects: readonly BGPFacts[],
-  pools: ReadonlyMap<string, PoolDraft>,
+  pools: ReadonlyMap<string, ParsedPool>,
   aliases: CommunityAliases,
   nodes: readonly NodeFacts[],
   errors: ValidationError[],
@@ -101,7 +101,7 @@ function readOne(
 
 function checkAgainstPool(
   advertisement: BGPAdvertisement,
-  pool: PoolDraft,
+  pool: ParsedPool,
   present: readonly BGPAdvertisement[],
   addError: AddError,
 ): void {
@@ -140,7 +140,7 @@ const statedByAnnotation: readonly (readonly [string, (one: BGPAdvertisement) =>
 ]
 
 /** Returns true if both can produce the same prefix for the same peer on the same node. */
-function overlaps(a: BGPAdvertisement, b: BGPAdvertisement, pool: PoolDraft): boolean {
+function overlaps(a: BGPAdvertisement, b: BGPAdvertisement, pool: ParsedPool): boolean {
   if (a.serviceSelectors.length > 0 || b.serviceSelectors.length > 0) return false
   const families = new Set(pool.blocks.map(({ family }) => family))
   const v4 = !families.has("ipv4") || a.aggregationLength !== b.aggregationLength

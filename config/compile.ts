@@ -7,14 +7,14 @@ import { readAliases } from "./communities.ts"
 import type { BFDProfileSpec, ConfigurationFacts, LabelSelector, ResourceFacts } from "./facts.ts"
 import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { readL2Advertisements } from "./l2-advertisements.ts"
-import { peerForFrr } from "./frr-mode.ts"
+import { toFrrPeer } from "./frr-mode.ts"
 import { type BgpMode, validateForMode } from "./modes.ts"
 import { validateEchoMode, validatePeerReferences, type ReferenceTargets } from "./peer-references.ts"
 import { readPeers } from "./peers.ts"
 import { readPools } from "./pools.ts"
 import { validateTypes } from "./resources/check.ts"
-import type { Schema } from "./resources/schema.ts"
-import { specs } from "./resources/specs.ts"
+import type { TypedSchema } from "./resources/schema.ts"
+import { specSchemas } from "./resources/specs.ts"
 import { matchesAny, validateSelector } from "./selector.ts"
 import type { Snapshot } from "./snapshot.ts"
 
@@ -32,7 +32,7 @@ export interface CompileOptions {
  * order is: backend restrictions, BFD profiles, peers, communities, pools, L2Advertisements, BGPAdvertisements, each by
  * name. Never throws.
  */
-export function compile(
+export function compileConfiguration(
   facts: ConfigurationFacts,
   { nodeName, namespace = "metallb-system", mode = "native" }: CompileOptions = {},
 ): Result<Snapshot, readonly ValidationError[]> {
@@ -72,7 +72,7 @@ export function compile(
     pools: new Map(finished.map((pool) => [pool.name, pool])),
     peers: peers.map((peer) => {
       const spec = specs.get(peer.name)
-      return spec === undefined ? peer : { ...peer, frr: peerForFrr(spec, profiles) }
+      return spec === undefined ? peer : { ...peer, frr: toFrrPeer(spec, profiles) }
     }),
   })
 }
@@ -99,7 +99,7 @@ function filterWellTyped<Spec>(
   errors: ValidationError[],
 ): readonly ResourceFacts<Spec>[] {
   return byName(all).flatMap((resource) => {
-    const spec = validateTypes(specs[kind] as Schema<Spec>, resource.spec ?? {}, "spec")
+    const spec = validateTypes(specSchemas[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
     if (spec.ok) return [{ ...resource, spec: spec.value }]
     for (const { path, rule } of spec.error)
       errors.push({

@@ -1,11 +1,11 @@
 import type { Ip } from "../protocols/ip.ts"
-import type { bfdProfile } from "./resources/bfd-profile.ts"
-import type { bgpAdvertisement } from "./resources/bgp-advertisement.ts"
-import type { bgpPeer } from "./resources/bgp-peer.ts"
-import type { community } from "./resources/community.ts"
-import type { selector } from "./resources/fields.ts"
-import type { ipAddressPool } from "./resources/ip-address-pool.ts"
-import type { l2Advertisement } from "./resources/l2-advertisement.ts"
+import type { bfdProfileSchema } from "./resources/bfd-profile.ts"
+import type { bgpAdvertisementSchema } from "./resources/bgp-advertisement.ts"
+import type { bgpPeerSchema } from "./resources/bgp-peer.ts"
+import type { communitySchema } from "./resources/community.ts"
+import type { selectorField } from "./resources/fields.ts"
+import type { ipAddressPoolSchema } from "./resources/ip-address-pool.ts"
+import type { l2AdvertisementSchema } from "./resources/l2-advertisement.ts"
 import type { TypeOf } from "./resources/schema.ts"
 import type { SecretText } from "./secret-text.ts"
 
@@ -111,19 +111,19 @@ export interface ResourceFacts<Spec = Readonly<Record<string, unknown>>> {
 }
 
 /** A Kubernetes label selector. This type and the specs below are derived from the schemas in `resources/`. */
-export type LabelSelector = TypeOf<ReturnType<typeof selector>>
+export type LabelSelector = TypeOf<ReturnType<typeof selectorField>>
 /** The `spec` of an IPAddressPool. */
-export type IPAddressPoolSpec = TypeOf<typeof ipAddressPool>
+export type IPAddressPoolSpec = TypeOf<typeof ipAddressPoolSchema>
 /** The `spec` of an L2Advertisement. */
-export type L2AdvertisementSpec = TypeOf<typeof l2Advertisement>
+export type L2AdvertisementSpec = TypeOf<typeof l2AdvertisementSchema>
 /** The `spec` of a BGPAdvertisement. */
-export type BGPAdvertisementSpec = TypeOf<typeof bgpAdvertisement>
+export type BGPAdvertisementSpec = TypeOf<typeof bgpAdvertisementSchema>
 /** The `spec` of a BGPPeer in version v1beta2. Durations use Go's syntax, such as `1m30s`. */
-export type BGPPeerSpec = TypeOf<typeof bgpPeer>
+export type BGPPeerSpec = TypeOf<typeof bgpPeerSchema>
 /** The `spec` of a Community. */
-export type CommunitySpec = TypeOf<typeof community>
+export type CommunitySpec = TypeOf<typeof communitySchema>
 /** The `spec` of a BFDProfile. Intervals are in milliseconds. Absent fields have FRR's defaults. */
-export type BFDProfileSpec = TypeOf<typeof bfdProfile>
+export type BFDProfileSpec = TypeOf<typeof bfdProfileSchema>
 
 /** A Secret in Troupe's namespace. Its content is read only if `type` is `kubernetes.io/basic-auth`. */
 export interface SecretFacts {

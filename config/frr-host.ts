@@ -14,7 +14,7 @@ export interface FrrHost {
 
 /** The observed state of FRR. */
 export interface FrrStatus {
-  /** By `neighbourId`. */
+  /** By `formatNeighbourId`. */
   readonly sessions: ReadonlyMap<string, FrrSession>
   /** The prefixes that FRR announces. */
   readonly announced: ReadonlySet<string>

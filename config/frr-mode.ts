@@ -60,7 +60,7 @@ export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterabl
 }
 
 /** Warns about BGPPeers that connect one node to the same router. The built-in speaker opens a session for each. */
-export function* duplicatePeerWarnings({ peers, nodes }: ConfigurationFacts): Iterable<BackendWarning> {
+export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Iterable<BackendWarning> {
   const byRouter = Map.groupBy(peers, ({ spec }) =>
     identity({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
   )
@@ -86,7 +86,7 @@ function shareNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boo
 }
 
 /** Returns a peer's FRR settings. A missing timer is derived from the other one, as in MetalLB. */
-export function peerForFrr(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDProfileSpec>): PeerForFrr {
+export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDProfileSpec>): PeerForFrr {
   const { myASN, holdTime, keepaliveTime, passwordSecret: secret } = spec
   const configuredKeepaliveMs = keepaliveTime === undefined ? undefined : parseDurationMs(keepaliveTime)
   const holdMs =

@@ -46,8 +46,8 @@ function selectorWith(print: (text: string) => string, selector: LabelSelector):
 }
 
 /** Formats a label selector like Go's `%v`: `{map[foo:bar] [{key In [a b]}]}`. */
-export const selectorText = (selector: LabelSelector): string => selectorWith(plain, selector)
+export const formatSelector = (selector: LabelSelector): string => selectorWith(plain, selector)
 /** Formats a label selector like Go's `%q`: `{map["foo":"bar"] []}`. */
-export const selectorQuoted = (selector: LabelSelector): string => selectorWith(quote, selector)
+export const quoteSelector = (selector: LabelSelector): string => selectorWith(quote, selector)
 /** Formats a match expression like Go's `%q`: `{"key" "In" ["a" "b"]}`. */
-export const expressionQuoted = (expression: Expression): string => expressionWith(quote, expression)
+export const quoteExpression = (expression: Expression): string => expressionWith(quote, expression)

@@ -9,19 +9,19 @@ import {
 import { readElectionPolicy } from "./election-policy.ts"
 import type { L2AdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
-import { selectorText } from "./go-text.ts"
-import type { PoolDraft } from "./pools.ts"
-import { canonicalSelector, matchesSelector, validateSelector } from "./selector.ts"
+import { formatSelector } from "./go-text.ts"
+import type { ParsedPool } from "./pools.ts"
+import { canonicalizeSelector, matchesSelector, validateSelector } from "./selector.ts"
 import type { L2Advertisement } from "./snapshot.ts"
-import { familyOf, type Ip, ipToNumber } from "../protocols/ip.ts"
-import { boundsOf } from "../protocols/ip-range.ts"
+import { getIpFamily, type Ip, ipToNumber } from "../protocols/ip.ts"
+import { getPrefixBounds } from "../protocols/ip-range.ts"
 
 type L2Facts = ResourceFacts<L2AdvertisementSpec>
 
 /** Returns the valid L2Advertisements by pool name, and appends to `errors` for the others. */
 export function readL2Advertisements(
   objects: readonly L2Facts[],
-  pools: ReadonlyMap<string, PoolDraft>,
+  pools: ReadonlyMap<string, ParsedPool>,
   nodes: readonly NodeFacts[],
   errors: ValidationError[],
 ): ReadonlyMap<string, readonly L2Advertisement[]> {
@@ -46,11 +46,11 @@ export function readL2Advertisements(
   return attached
 }
 
-const nodeAddressesIn = ({ blocks }: PoolDraft, addresses: readonly { ip: Ip; number: bigint; node: string }[]) =>
+const nodeAddressesIn = ({ blocks }: ParsedPool, addresses: readonly { ip: Ip; number: bigint; node: string }[]) =>
   blocks.flatMap((block) => {
-    const { first, last } = boundsOf(block)
+    const { first, last } = getPrefixBounds(block)
     const inside = addresses.filter(
-      ({ ip, number }) => first <= number && number <= last && familyOf(ip) === block.family,
+      ({ ip, number }) => first <= number && number <= last && getIpFamily(ip) === block.family,
     )
     return inside.map(({ ip, node }) => [ip, node] as const)
   })
@@ -86,7 +86,7 @@ function readScores(name: string, spec: L2AdvertisementSpec, nodes: readonly Nod
   for (const { weight, preference } of spec.preferredNodeSelectors ?? []) {
     const error = validateSelector(preference)
     if (error !== undefined) {
-      const inner = `${error}\ninvalid preferred node selector ${selectorText(preference)}`
+      const inner = `${error}\ninvalid preferred node selector ${formatSelector(preference)}`
       addError("preferredNodeSelectors", `${inner}\nfailed to parse preferred node selectors for ${name}`)
     }
     for (const node of nodes)
@@ -104,6 +104,6 @@ function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
     (a.interfaces === "all" || b.interfaces === "all"
       ? a.interfaces === b.interfaces
       : new Set(a.interfaces).symmetricDifference(new Set(b.interfaces)).size === 0) &&
-    a.serviceSelectors.map(canonicalSelector).join("\n") === b.serviceSelectors.map(canonicalSelector).join("\n")
+    a.serviceSelectors.map(canonicalizeSelector).join("\n") === b.serviceSelectors.map(canonicalizeSelector).join("\n")
   )
 }

@@ -1,7 +1,7 @@
 import { parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec, ConfigurationFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { duplicatePeerWarnings, validateFrrPeers, type BackendWarning, findUnsupportedSettings } from "./frr-mode.ts"
+import { findDuplicatePeers, validateFrrPeers, type BackendWarning, findUnsupportedSettings } from "./frr-mode.ts"
 import { quote } from "./go-text.ts"
 import { parseCommunity } from "./communities.ts"
 import { parseAddressRange } from "./pools.ts"
@@ -57,7 +57,7 @@ export const validateForMode = (mode: BgpMode, facts: ConfigurationFacts): Valid
 
 /** Returns warnings about valid settings that may not work in this mode. */
 export const findModeWarnings = (mode: BgpMode, facts: ConfigurationFacts): readonly BackendWarning[] =>
-  mode === "frr" || mode === "frr-k8s" ? [...findUnsupportedSettings(mode, facts)] : [...duplicatePeerWarnings(facts)]
+  mode === "frr" || mode === "frr-k8s" ? [...findUnsupportedSettings(mode, facts)] : [...findDuplicatePeers(facts)]
 
 function refusedFields(fields: readonly RefusedField[]): ModeRule {
   return function* ({ peers }) {

@@ -2,7 +2,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
-import { quote, selectorText } from "./go-text.ts"
+import { quote, formatSelector } from "./go-text.ts"
 import { readPeerAnnotations } from "./peer-annotations.ts"
 import { readConnectSeconds, readTimers } from "./peer-timers.ts"
 import type { SecretText } from "./secret-text.ts"
@@ -110,7 +110,7 @@ function checkNodeSelectors(name: string, selectors: NonNullable<BGPPeerSpec["no
   for (const selector of selectors) {
     const error = validateSelector(selector)
     if (error === undefined) continue
-    const inner = `${error}\ninvalid label selector ${selectorText(selector)}`
+    const inner = `${error}\ninvalid label selector ${formatSelector(selector)}`
     addError("nodeSelectors", `${inner}\nfailed to convert peer ${name} node selector`)
   }
 }

@@ -1,17 +1,17 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parseIp } from "../protocols/ip.ts"
-import { boundsOf, prefixesOfRange } from "../protocols/ip-range.ts"
+import { getPrefixBounds, rangeToPrefixes } from "../protocols/ip-range.ts"
 import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { IPAddressPoolSpec, LabelSelector, NamespaceFacts, ResourceFacts } from "./facts.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
-import { quote, selectorText } from "./go-text.ts"
+import { quote, formatSelector } from "./go-text.ts"
 import { findDuplicate, matchesAny, findDuplicateSelector, validateSelector } from "./selector.ts"
 import type { Pool, PoolAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
 /** A pool before advertisements are attached. `entries` has the CIDR blocks of each item of `addresses`. */
-export interface PoolDraft extends Omit<Pool, "l2Advertisements" | "bgpAdvertisements"> {
+export interface ParsedPool extends Omit<Pool, "l2Advertisements" | "bgpAdvertisements"> {
   readonly labels: Readonly<Record<string, string>>
   readonly entries: readonly { readonly text: string; readonly blocks: readonly Prefix[] }[]
 }
@@ -23,8 +23,8 @@ export function readPools(
   pools: readonly PoolFacts[],
   namespaces: readonly NamespaceFacts[],
   errors: ValidationError[],
-): Map<string, PoolDraft> {
-  const drafts = new Map<string, PoolDraft>()
+): Map<string, ParsedPool> {
+  const drafts = new Map<string, ParsedPool>()
   const taken: ClaimedBlock[] = []
   for (const facts of pools) {
     const { addError, isValid } = collectErrors(errors, "IPAddressPool", facts.name)
@@ -42,7 +42,7 @@ function readPool(
   { name, labels, annotations = {}, spec }: PoolFacts,
   namespaces: readonly NamespaceFacts[],
   addError: AddError,
-): PoolDraft {
+): ParsedPool {
   if (name === "") addError("name", "missing pool name")
   if (spec.addresses.length === 0) addError("addresses", "pool has no prefixes defined")
   const entries = spec.addresses.flatMap((text) => {
@@ -111,7 +111,7 @@ export function parseAddressRange(text: string): Result<readonly Prefix[], strin
   if (end === undefined) return error(`invalid end IP ${quote(to)}`)
   if (start.includes(":") !== end.includes(":"))
     return error(`start IP ${quote(start)} and end IP ${quote(end)} are of different families`)
-  const blocks = prefixesOfRange(start, end)
+  const blocks = rangeToPrefixes(start, end)
   return blocks ? ok(blocks) : error(`start IP ${quote(start)} is after the end IP ${quote(end)}`)
 }
 
@@ -131,7 +131,10 @@ function readAllocation(
     for (const selector of selectors) {
       const error = validateSelector(selector)
       if (error === undefined) continue
-      addError(field(name), `${error}\ninvalid ${problem} label selector ${selectorText(selector)} in ip pool ${pool}`)
+      addError(
+        field(name),
+        `${error}\ninvalid ${problem} label selector ${formatSelector(selector)} in ip pool ${pool}`,
+      )
     }
   }
   check("namespaceSelectors", "namespace", namespaceSelectors)
@@ -155,7 +158,7 @@ interface ClaimedBlock {
 
 /** Records a block in `taken`, and adds an error if it overlaps an earlier block of any pool. */
 function claim(block: Prefix, pool: string, taken: ClaimedBlock[], addError: AddError): void {
-  const { first, last } = boundsOf(block)
+  const { first, last } = getPrefixBounds(block)
   const other = taken.find((t) => t.block.family === block.family && t.first <= last && first <= t.last)
   if (other !== undefined)
     addError(

@@ -1,5 +1,5 @@
 import type { LabelSelector } from "./facts.ts"
-import { expressionQuoted, quote, selectorQuoted } from "./go-text.ts"
+import { quoteExpression, quote, quoteSelector } from "./go-text.ts"
 import { validateLabelKey, validateLabelValue } from "./label-syntax.ts"
 
 /**
@@ -37,7 +37,7 @@ function matchesExpression({ key, operator, values = [] }: Expression, labels: L
 }
 
 /** Formats a selector for `kubectl get --selector`: `app=web,tier in (a,b),!old`. */
-export function selectorForKubectl({ matchLabels = {}, matchExpressions = [] }: LabelSelector): string {
+export function formatKubectlSelector({ matchLabels = {}, matchExpressions = [] }: LabelSelector): string {
   const labels = Object.entries(matchLabels).map(([key, value]) => `${key}=${value}`)
   const others = matchExpressions.map(({ key, operator, values = [] }) => {
     if (operator === "Exists") return key
@@ -89,10 +89,10 @@ export function findDuplicateSelector(selectors: readonly LabelSelector[], field
       const value = findDuplicate(values)
       if (value !== undefined) return `duplicate definition of match expression value in label selector ${quote(value)}`
     }
-    const expression = findDuplicate(expressions.map(expressionQuoted))
+    const expression = findDuplicate(expressions.map(quoteExpression))
     if (expression !== undefined) return `duplicate definition of match expressions ${expression}`
   }
-  const selector = findDuplicate(sorted.map(selectorQuoted))
+  const selector = findDuplicate(sorted.map(quoteSelector))
   return selector === undefined ? undefined : `duplicate definition of ${field} ${selector}`
 }
 
@@ -111,7 +111,7 @@ const withSortedValues = (selector: LabelSelector): LabelSelector => ({
 })
 
 /** Formats a selector in Kubernetes' canonical form, for comparison: `a=b,c in (d,e),!f`. */
-export function canonicalSelector(selector: LabelSelector): string {
+export function canonicalizeSelector(selector: LabelSelector): string {
   const requirements: [string, string][] = Object.entries(selector.matchLabels ?? {}).map(([k, v]) => [k, `${k}=${v}`])
   for (const { key, operator, values = [] } of selector.matchExpressions ?? []) {
     const set = `(${[...values].sort().join(",")})`

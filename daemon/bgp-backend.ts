@@ -5,12 +5,12 @@ import type { BgpCommand } from "../actors/session/messages.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { FrrHost } from "../config/frr-host.ts"
 import type { Actor, ThreadEntry } from "../supervision/actor.ts"
-import { realTime } from "../kubernetes/client/time.ts"
+import { systemClock } from "../kubernetes/client/time.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
-import { type FrrFilesHost, frrFilesHost } from "./frr/files-host.ts"
-import { reloaderFiles } from "./frr/reloader-files.ts"
+import { type FrrFilesHost, createFrrFilesHost } from "./frr/files-host.ts"
+import { getReloaderFiles } from "./frr/reloader-files.ts"
 import { queryFrr } from "./frr/vty.ts"
 import type { LogLevel } from "./logging.ts"
 
@@ -55,7 +55,7 @@ export function selectBgpBackend(type = "native", flags: FlagValues, ownNamespac
 }
 
 /** Runs the FRR actor on the main thread, because its work is not time-critical. */
-export const frrEntry = (host: FrrHost): ThreadEntry<BgpCommand> => ({
+export const createFrrEntry = (host: FrrHost): ThreadEntry<BgpCommand> => ({
   kind: "inline",
   actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
   config: { host },
@@ -85,15 +85,15 @@ const frrLevels: Readonly<Record<LogLevel, string>> = {
 export function connectFrrSidecar(flags: FlagValues, logLevel: LogLevel, log: Log): FrrFilesHost {
   const { FRR_CONFIG_FILE, FRR_RELOADER_PID_FILE, FRR_LOGGING_LEVEL, FRR_VTY_DIRECTORY } = process.env
   const configuration = FRR_CONFIG_FILE || "/etc/frr_reloader/frr.conf"
-  const files = reloaderFiles(path.dirname(configuration))
+  const files = getReloaderFiles(path.dirname(configuration))
   const sockets = FRR_VTY_DIRECTORY || "/var/run/frr"
-  return frrFilesHost({
+  return createFrrFilesHost({
     files: { ...files, configuration, pid: FRR_RELOADER_PID_FILE || files.pid },
     hostname: hostname(),
     logLevel: FRR_LOGGING_LEVEL ?? frrLevels[logLevel],
     debounceMs: debounceMs(flags),
     query: (command) => queryFrr(sockets, "bgpd", command),
     log,
-    time: realTime,
+    time: systemClock,
   })
 }

@@ -1,15 +1,15 @@
 import { captureActor } from "../actors/capture/capture.ts"
-import type { CaptureCommand, Captured } from "../actors/capture/messages.ts"
-import { descriptorTable } from "../io/descriptors.ts"
+import type { CaptureCommand, CapturedFrames } from "../actors/capture/messages.ts"
+import { createDescriptorTable } from "../io/descriptors.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { System } from "../supervision/system.ts"
 import type { LogLevel } from "./logging.ts"
 import type { CaptureThreadConfig } from "./threads/capture.ts"
-import { threadModule } from "./threads/thread.ts"
-import { type HttpHandler, json, text } from "./http/serve.ts"
+import { getThreadModule } from "./threads/thread.ts"
+import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
-const refused: Captured = {
+const refused: CapturedFrames = {
   kind: "captured",
   frames: [],
   dropped: 0,
@@ -30,20 +30,20 @@ interface CaptureOptions {
  * Serves `POST /debug/capture?id=TEXT&address=IP`, which returns the frames captured since the last request with this
  * ID.
  */
-export function captureHandler(system: System, { isAllowed, gossip, logLevel }: CaptureOptions): HttpHandler {
-  const config: CaptureThreadConfig = { gossip, logLevel, descriptors: descriptorTable() }
-  const thread = { kind: "module", url: threadModule("capture"), config } as const
+export function createCaptureHandler(system: System, { isAllowed, gossip, logLevel }: CaptureOptions): HttpHandler {
+  const config: CaptureThreadConfig = { gossip, logLevel, descriptors: createDescriptorTable() }
+  const thread = { kind: "module", url: getThreadModule("capture"), config } as const
   const actor = isAllowed ? system.spawn({ id: "capture", actor: captureActor, config: { thread } }) : undefined
   return async ({ method, path, query }) => {
     if (path !== "/debug/capture") return undefined
-    if (method !== "POST") return text("use POST", 405)
-    if (actor === undefined) return json(refused)
+    if (method !== "POST") return textResponse("use POST", 405)
+    if (actor === undefined) return jsonResponse(refused)
     const id = query.get("id") ?? ""
     const address = parseIp(query.get("address") ?? "")
-    if (!/^[\w-]{1,40}$/.test(id)) return text("id must have 1 to 40 letters and digits", 400)
-    if (address === undefined) return text("address must be an IP address", 400)
-    const make = (replyTo: ActorRef<Captured>): CaptureCommand => ({ kind: "capture", id, address, replyTo })
-    const reply = await system.ask<CaptureCommand, Captured>(actor, make, replyTimeoutMs)
-    return reply.ok ? json(reply.value) : text("the capture thread timed out", 503)
+    if (!/^[\w-]{1,40}$/.test(id)) return textResponse("id must have 1 to 40 letters and digits", 400)
+    if (address === undefined) return textResponse("address must be an IP address", 400)
+    const make = (replyTo: ActorRef<CapturedFrames>): CaptureCommand => ({ kind: "capture", id, address, replyTo })
+    const reply = await system.ask<CaptureCommand, CapturedFrames>(actor, make, replyTimeoutMs)
+    return reply.ok ? jsonResponse(reply.value) : textResponse("the capture thread timed out", 503)
   }
 }

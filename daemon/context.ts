@@ -4,11 +4,11 @@ import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
 import { type Flag, type FlagValues, formatFlagHelp, parseFlags } from "./flags/parse.ts"
 import { type TlsSettings, parseTlsSettings } from "./flags/tls.ts"
-import { isLogLevel, jsonLog, type LogLevel } from "./logging.ts"
+import { isLogLevel, createJsonLog, type LogLevel } from "./logging.ts"
 import { setFatalLog } from "./fatal.ts"
-import { healthHandler } from "./http/health.ts"
+import { createHealthHandler } from "./http/health.ts"
 import { HttpPorts } from "./http/ports.ts"
-import { runHandlers, type HttpHandler, serve } from "./http/serve.ts"
+import { runHandlers, type HttpHandler, serveHttp } from "./http/serve.ts"
 import { waitForSignal, type ShutdownCause } from "./signals.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { Environment } from "../supervision/environment.ts"
@@ -65,7 +65,7 @@ export function initializeDaemon(
   if (!isLogLevel(logLevel)) {
     throw new UserError(`failed to initialize logging: failed to parse log level: ${logLevel}`)
   }
-  const log = jsonLog(logLevel)
+  const log = createJsonLog(logLevel)
   setFatalLog(log)
   log.info(`Troupe ${role} starting ${pkg.version}`, { version: pkg.version, node: process.version })
   const tls = tlsOf(flags, log)
@@ -83,8 +83,8 @@ function openHealthPort(
   at: { readonly host: string; readonly port: number },
   ports: HttpPorts,
 ): DaemonContext["answer"] {
-  let handlers: readonly HttpHandler[] = [healthHandler(() => "the daemon is starting")]
-  if (at.port !== 0) ports.keepOpen("health", () => serve(at, [(request) => runHandlers(handlers, request)]))
+  let handlers: readonly HttpHandler[] = [createHealthHandler(() => "the daemon is starting")]
+  if (at.port !== 0) ports.keepOpen("health", () => serveHttp(at, [(request) => runHandlers(handlers, request)]))
   return (next) => {
     handlers = next
   }

@@ -1,33 +1,38 @@
-import type { AllocatorMessage, AllocatorMetrics, WriterMessage, WriterMetrics } from "../actors/allocator/messages.ts"
+import type {
+  AllocatorMessage,
+  AllocatorMetrics,
+  StatusWriterMessage,
+  StatusWriterMetrics,
+} from "../actors/allocator/messages.ts"
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { createAccessCheck } from "../kubernetes/client/access.ts"
 import { ChartResources } from "../kubernetes/client/chart-resources.ts"
-import { realTime } from "../kubernetes/client/time.ts"
-import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { systemClock } from "../kubernetes/client/time.ts"
+import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
-import { realEnvironment } from "../supervision/real-environment.ts"
-import { refTo, startSystem } from "../supervision/system.ts"
+import { createRealEnvironment } from "../supervision/real-environment.ts"
+import { createActorRef, startSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import {
   type ActiveControllerMetrics,
-  controllerClientMetrics,
-  controllerMetrics,
-  controllerWork,
-  leaderMetrics,
+  exportControllerClientMetrics,
+  exportControllerMetrics,
+  listControllerWorkQueues,
+  exportLeaderMetrics,
 } from "./metrics/controller.ts"
 import { startHistory } from "./history.ts"
 import { ensureGossipKey } from "./gossip-key.ts"
-import { deadNodeMetrics, deadNodeOptions } from "./dead-nodes.ts"
+import { exportDeadNodeMetrics, readDeadNodeOptions } from "./dead-nodes.ts"
 import { restrictToLeader, createLeadership } from "./leadership.ts"
-import { commonMetrics, eventMetrics, scrape } from "./metrics/metrics.ts"
+import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
 import { runUntilStopped } from "./run.ts"
-import { json } from "./http/serve.ts"
-import { startWebhooks, webhookMode } from "./webhooks.ts"
-import { workMetrics, workOf } from "./metrics/work.ts"
+import { jsonResponse } from "./http/serve.ts"
+import { startWebhooks, readWebhookMode } from "./webhooks.ts"
+import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { probeConfigMap } from "../config/address-probes.ts"
 import { retentionConfigMap } from "../config/address-records.ts"
@@ -43,20 +48,20 @@ const standByWithinMs = 20_000
  * Runs the controller until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function controllerMain(context: DaemonContext): Promise<number> {
+export async function runController(context: DaemonContext): Promise<number> {
   const { flags, log, namespace } = context
-  const mode = webhookMode(flags)
-  const deadNodes = deadNodeOptions(flags)
+  const mode = readWebhookMode(flags)
+  const deadNodes = readDeadNodeOptions(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
   const kubeconfig = flags.text("kubeconfig")
   const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   const gossipKey = ensureGossipKey(cluster.value, context)
-  const api = kubernetesClusterApi(cluster.value, { namespace, podName: flags.text("pod-name"), log })
+  const api = createClusterApi(cluster.value, { namespace, podName: flags.text("pod-name"), log })
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startSystem({
     name: "controller",
-    environment: realEnvironment(),
+    environment: createRealEnvironment(),
     log,
     crashed: (...crash) => history.crashed(...crash),
   })
@@ -118,10 +123,10 @@ export async function controllerMain(context: DaemonContext): Promise<number> {
           secretName,
           isLeader: lead.leading,
           log,
-          time: realTime,
+          time: systemClock,
         })
-  const allocator = refTo<AllocatorMessage>("/controller/allocator")
-  const writer = refTo<WriterMessage>("/controller/writer")
+  const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
+  const writer = createActorRef<StatusWriterMessage>("/controller/writer")
   const allocatorMetrics = async () => {
     if (!isAllocator) return undefined
     const reply = await system.ask<AllocatorMessage, AllocatorMetrics>(
@@ -134,7 +139,7 @@ export async function controllerMain(context: DaemonContext): Promise<number> {
   const readLeaderMetrics = async (): Promise<ActiveControllerMetrics | undefined> => {
     const own = await allocatorMetrics()
     if (own === undefined) return undefined
-    const reply = await system.ask<WriterMessage, WriterMetrics>(
+    const reply = await system.ask<StatusWriterMessage, StatusWriterMetrics>(
       writer,
       (replyTo) => ({ kind: "metrics", replyTo }),
       replyTimeoutMs,
@@ -144,7 +149,7 @@ export async function controllerMain(context: DaemonContext): Promise<number> {
   const readDeadNodes = async (node?: string): Promise<DeadNodesStatus | undefined> => {
     if (!isAllocator) return undefined
     const reply = await system.ask<DeadNodesCommand, DeadNodesStatus>(
-      refTo("/dead-nodes"),
+      createActorRef("/dead-nodes"),
       (replyTo) => omitUndefined({ kind: "status", replyTo, node }),
       replyTimeoutMs,
     )
@@ -166,29 +171,29 @@ export async function controllerMain(context: DaemonContext): Promise<number> {
       readyText: () => (isAllocator && lead.role() === "standby" ? "standby" : "ok"),
       metrics: () =>
         scrape(async (to) => {
-          commonMetrics(to, system, cluster.value)
+          exportCommonMetrics(to, system, cluster.value)
           context.ports.metrics(to)
           await history.metrics(to)
           const leaderState = await readLeaderMetrics()
-          controllerClientMetrics(to, leaderState)
-          if (leaderState) controllerMetrics(to, leaderState.allocator)
+          exportControllerClientMetrics(to, leaderState)
+          if (leaderState) exportControllerMetrics(to, leaderState.allocator)
           const writes = api.writeCounts()
-          workMetrics(to, [
-            ...(leaderState ? controllerWork(leaderState) : []),
-            workOf("PoolStatusController", writes.ipaddresspools),
-            workOf("ConfigurationStateController", writes.configurationstates),
+          exportWorkQueueMetrics(to, [
+            ...(leaderState ? listControllerWorkQueues(leaderState) : []),
+            toWorkQueueMetrics("PoolStatusController", writes.ipaddresspools),
+            toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
             ...(webhooks?.work() ?? []),
           ])
-          eventMetrics(to, api.eventCounts())
-          if (isAllocator) leaderMetrics(to, lead)
-          deadNodeMetrics(to, await readDeadNodes())
+          exportEventMetrics(to, api.eventCounts())
+          if (isAllocator) exportLeaderMetrics(to, lead)
+          exportDeadNodeMetrics(to, await readDeadNodes())
           webhooks?.metrics(to)
         }),
       access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
       handlers: [
         async ({ path, query }) =>
           path === "/debug/dead-nodes"
-            ? json((await readDeadNodes(query.get("node") ?? undefined)) ?? null)
+            ? jsonResponse((await readDeadNodes(query.get("node") ?? undefined)) ?? null)
             : undefined,
         history.handler,
       ],

@@ -9,7 +9,7 @@ import type { Exporter } from "./metrics/exporter.ts"
  * Parses the `--dead-node-*` flags.
  * @throws {UserError} if one is invalid.
  */
-export function deadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "fence" | "limits"> {
+export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "fence" | "limits"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
     throw new UserError(`--dead-node-endpoints must be report or fence, got ${JSON.stringify(mode)}`)
@@ -21,7 +21,7 @@ export function deadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "fence
 }
 
 /** Exports the dead-node metrics, unless `status` is undefined. */
-export function deadNodeMetrics(to: Exporter, status: DeadNodesStatus | undefined): void {
+export function exportDeadNodeMetrics(to: Exporter, status: DeadNodesStatus | undefined): void {
   if (status === undefined) return
   const dead = status.nodes.filter(({ dead }) => dead).length
   to.gauge("troupe_dead_nodes", "Nodes currently declared dead, based on reports from other speakers", [], [[[], dead]])

@@ -1,5 +1,5 @@
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
-import { type HandlerResponse, type HttpHandler, json, text } from "./http/serve.ts"
+import { type HandlerResponse, type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
 export interface Drainable {
   readonly status: () => Promise<DrainStatus | undefined>
@@ -10,34 +10,35 @@ export interface Drainable {
  * Serves `/debug/drain` on the debug socket. POST drains this node, DELETE undoes that, and all methods return the
  * status. POST fails if an address would be left unannounced, unless `force=true`.
  */
-export const drainHandler =
+export const createDrainHandler =
   ({ status, drain }: Drainable): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/drain") return undefined
-    if (method !== "GET" && method !== "POST" && method !== "DELETE") return text("use GET, POST or DELETE", 405)
+    if (method !== "GET" && method !== "POST" && method !== "DELETE")
+      return textResponse("use GET, POST or DELETE", 405)
     const before = await status()
     if (before === undefined) return timeoutResponse
-    if (method === "GET") return json(before)
+    if (method === "GET") return jsonResponse(before)
     const isOnlyCandidate = before.services.filter(
       ({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced",
     )
     if (method === "POST" && isOnlyCandidate.length > 0 && query.get("force") !== "true")
-      return text(refusal(isOnlyCandidate), 409)
+      return textResponse(refusal(isOnlyCandidate), 409)
     drain(method === "POST")
     const after = await status()
-    return after === undefined ? timeoutResponse : json(after)
+    return after === undefined ? timeoutResponse : jsonResponse(after)
   }
 
 /** Serves the read-only `GET /debug/drain`. */
-export const drainStatusHandler =
+export const createDrainStatusHandler =
   (status: Drainable["status"]): HttpHandler =>
   async ({ method, path }) => {
     if (path !== "/debug/drain" || method !== "GET") return undefined
     const now = await status()
-    return now === undefined ? timeoutResponse : json(now)
+    return now === undefined ? timeoutResponse : jsonResponse(now)
   }
 
-const timeoutResponse: HandlerResponse = text("the speaker did not answer in time", 503)
+const timeoutResponse: HandlerResponse = textResponse("the speaker did not answer in time", 503)
 
 const maxListed = 5
 

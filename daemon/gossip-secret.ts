@@ -1,10 +1,10 @@
 import fs from "node:fs"
 import type { Keyring } from "../cluster/messages.ts"
 import type { Cluster } from "../kubernetes/client/cluster.ts"
-import { secrets } from "../kubernetes/client/collections.ts"
+import { secretCollection } from "../kubernetes/client/collections.ts"
 import { startFeed } from "../kubernetes/client/feed.ts"
-import { realTime as time } from "../kubernetes/client/time.ts"
-import { objectAt, textOf } from "../kubernetes/client/json.ts"
+import { systemClock as time } from "../kubernetes/client/time.ts"
+import { getObjectAt, asString } from "../kubernetes/client/json.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { DaemonContext } from "./context.ts"
 import { KeyRotation } from "./keyring.ts"
@@ -64,7 +64,7 @@ export function loadGossipSecret(
   }
 
   async function readSecret(): Promise<Result<Uint8Array, string>> {
-    const { path, resource } = secrets(namespace)
+    const { path, resource } = secretCollection(namespace)
     const response = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal: ending.signal })
     if (!response.ok) return err(`the Secret ${namespace}/${name} cannot be read: ${response.error.message}`)
     const key = keyOf(response.value)
@@ -81,7 +81,7 @@ export function loadGossipSecret(
       log.info(rotationMessages[step], { op: "gossipKey" })
       onChange(keyring)
     })
-    const collection = { ...secrets(namespace), fieldSelector: `metadata.name=${name}` }
+    const collection = { ...secretCollection(namespace), fieldSelector: `metadata.name=${name}` }
     const feed = startFeed({ cluster, collection, keep: keyOf, log, time })
     let isSameSecret = false
     function update(): void {
@@ -112,7 +112,7 @@ export function loadGossipSecret(
 }
 
 const keyOf = (secret: unknown): Uint8Array =>
-  Uint8Array.from(Buffer.from(textOf(objectAt(secret, "data")["secretkey"]), "base64"))
+  Uint8Array.from(Buffer.from(asString(getObjectAt(secret, "data")["secretkey"]), "base64"))
 
 function readMounted(file: string): Result<Uint8Array, string> {
   try {

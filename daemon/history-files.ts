@@ -13,7 +13,7 @@ const maxReadBytes = 256 * 1024 * 1024
  * Stores the history in a current and a rotated file. Writes never block. Entries that a full or slow disk cannot take
  * are dropped and counted.
  */
-export class EntryFiles implements HistoryFiles {
+export class HistoryFileWriter implements HistoryFiles {
   readonly #file: string
   readonly #maxBytes: number
   readonly #log: Log

@@ -10,9 +10,9 @@ import type { System } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import type { Exporter } from "./metrics/exporter.ts"
-import { EntryFiles } from "./history-files.ts"
-import { type HandlerResponse, type HttpHandler, text } from "./http/serve.ts"
-import { historyMetrics } from "./metrics/components.ts"
+import { HistoryFileWriter } from "./history-files.ts"
+import { type HandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
+import { exportHistoryMetrics } from "./metrics/components.ts"
 
 const replyTimeoutMs = 2_000
 const maxWaitSeconds = 20
@@ -50,14 +50,14 @@ export function startHistory(
   if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
   if (maxEntries === 0) {
     const off: HttpHandler = ({ path }) =>
-      path === "/debug/history" ? text("the history is disabled (--history-entries is 0)", 404) : undefined
+      path === "/debug/history" ? textResponse("the history is disabled (--history-entries is 0)", 404) : undefined
     return { handler: off, metrics: async () => undefined, crashed: () => undefined, stopping: async () => undefined }
   }
   const directory = flags.text("history-dir")
   const files =
     directory === ""
       ? undefined
-      : new EntryFiles(`${directory}/${component}.jsonl`, maxEntries * charactersPerEntry, log)
+      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * charactersPerEntry, log)
   const config = omitUndefined<HistoryConfig>({
     maxEntries,
     files,
@@ -69,7 +69,7 @@ export function startHistory(
 
   async function respond(query: URLSearchParams): Promise<HandlerResponse> {
     const parsed = parseQuery(query, name)
-    if (typeof parsed === "string") return text(parsed, 400)
+    if (typeof parsed === "string") return textResponse(parsed, 400)
     const { waitMs, ...historyQuery } = parsed
     const make = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({
       kind: "read",
@@ -78,7 +78,7 @@ export function startHistory(
       replyTo,
     })
     const page = await system.ask<HistoryCommand, HistoryPage>(historyRef, make, waitMs + replyTimeoutMs)
-    if (!page.ok) return text("the history did not answer in time", 503)
+    if (!page.ok) return textResponse("the history did not answer in time", 503)
     const { lines, ...rest } = page.value
     const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: subnets(), ...rest })
     // The lines are already JSON, so they are not parsed again.
@@ -92,7 +92,7 @@ export function startHistory(
       const make = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
       const counts = await system.ask<HistoryCommand, HistoryMetrics>(historyRef, make, replyTimeoutMs)
       if (!counts.ok) return
-      historyMetrics(to, counts.value)
+      exportHistoryMetrics(to, counts.value)
     },
     crashed(actor, reasons) {
       const entry = { atMs: Date.now(), type: "actor-crashed", actor, reasons } as const

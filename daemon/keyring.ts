@@ -1,5 +1,5 @@
 import type { Keyring } from "../cluster/messages.ts"
-import type { Time } from "../kubernetes/client/time.ts"
+import type { ClientClock } from "../kubernetes/client/time.ts"
 
 /** The delay before a new key becomes the primary key. By then every speaker has it, even one that waits for kubelet's mount. */
 const useAfterMs = 120_000
@@ -11,7 +11,7 @@ type RotationStep = "installed" | "primary" | "complete"
 
 /** Rotates the gossip key in memberlist's three steps: install the new key, make it the primary key, remove the old key. */
 export class KeyRotation {
-  readonly #time: Pick<Time, "after">
+  readonly #time: Pick<ClientClock, "after">
   readonly #onChange: (keyring: Keyring, step: RotationStep) => void
   #target: Uint8Array
   #keyring: Keyring
@@ -19,7 +19,7 @@ export class KeyRotation {
 
   constructor(
     initial: Uint8Array,
-    time: Pick<Time, "after">,
+    time: Pick<ClientClock, "after">,
     onChange: (keyring: Keyring, step: RotationStep) => void,
   ) {
     this.#target = initial

@@ -3,9 +3,9 @@ import os from "node:os"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import type { Cluster } from "../kubernetes/client/cluster.ts"
-import { type Election, elect } from "../kubernetes/client/lease.ts"
+import { type Election, startLeaderElection } from "../kubernetes/client/lease.ts"
 import { mayHoldLease } from "../kubernetes/client/lease-access.ts"
-import { pause, realTime } from "../kubernetes/client/time.ts"
+import { sleep, systemClock } from "../kubernetes/client/time.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
@@ -83,7 +83,7 @@ export function createLeadership(
       if (ending.signal.aborted) return
     }
     const lease = { namespace, name: leaseName, identity, ...timings(leaseDurationMs) }
-    const started = elect(
+    const started = startLeaderElection(
       cluster,
       lease,
       {
@@ -162,7 +162,7 @@ async function checkLeaseAccess(cluster: Cluster, namespace: string, signal: Abo
     if (response.ok) return response.value
     if (signal.aborted) return { yes: false, reason: "stopped" } as const
     if (!hasLogged) log.warn("cannot check access to the Lease", { op: "leaderElection", reason: response.error })
-    await pause(realTime, accessRetryMs, signal)
+    await sleep(systemClock, accessRetryMs, signal)
   }
 }
 
@@ -172,7 +172,7 @@ async function checkLeaseAccess(cluster: Cluster, namespace: string, signal: Abo
  */
 async function waitForLeaseAccess(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
   for (let waitMs = accessRetryMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxAccessRetryMs)) {
-    await pause(realTime, waitMs, signal)
+    await sleep(systemClock, waitMs, signal)
     if (!signal.aborted && (await checkLeaseAccess(cluster, namespace, signal, log)).yes) return !signal.aborted
   }
   return false

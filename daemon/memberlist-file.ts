@@ -1,11 +1,11 @@
-import { type Settings, settingsOf } from "../cluster/swim/settings.ts"
+import { type SwimSettings, resolveSwimSettings } from "../cluster/swim/settings.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { err, ok, type Result } from "../common/result.ts"
 
 export const memberlistFile = "/etc/metallb/memberlist/config.json"
 
 /** Maps MetalLB's keys to our settings. Troupe has no queues for `HandoffQueueDepth` and `QueueCheckInterval`. */
-const keys: Readonly<Record<string, { readonly field: keyof Settings | undefined; readonly kind: Kind }>> = {
+const keys: Readonly<Record<string, { readonly field: keyof SwimSettings | undefined; readonly kind: Kind }>> = {
   TCPTimeout: { field: "tcpTimeoutMs", kind: "duration" },
   PushPullInterval: { field: "pushPullIntervalMs", kind: "duration" },
   ProbeTimeout: { field: "probeTimeoutMs", kind: "duration" },
@@ -32,7 +32,7 @@ type Kind = "duration" | "number" | "boolean"
  * Parses MetalLB's memberlist configuration over the LAN profile. Keys are case-insensitive, and all are required.
  * MetalLB would read a missing number as 0, which can disable gossip. The error names the key.
  */
-export function parseMemberlistSettings(text: string): Result<Settings, string> {
+export function parseMemberlistSettings(text: string): Result<SwimSettings, string> {
   let parsed: unknown
   try {
     parsed = JSON.parse(text)
@@ -41,7 +41,7 @@ export function parseMemberlistSettings(text: string): Result<Settings, string> 
   }
   if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return err("not a JSON object")
   const byName = new Map(Object.entries(parsed).map(([key, value]) => [key.toLowerCase(), value as unknown]))
-  const settings: Record<string, number | boolean> = { ...settingsOf("lan") }
+  const settings: Record<string, number | boolean> = { ...resolveSwimSettings("lan") }
   for (const [key, { field, kind }] of Object.entries(keys)) {
     const value = byName.get(key.toLowerCase())
     if (value === undefined) return err(`${key} is missing`)
@@ -49,7 +49,7 @@ export function parseMemberlistSettings(text: string): Result<Settings, string> 
     if (read === undefined) return err(`${key}: ${JSON.stringify(value)} is ${typeErrors[kind]}`)
     if (field !== undefined) settings[field] = read
   }
-  return ok(settings as unknown as Settings)
+  return ok(settings as unknown as SwimSettings)
 }
 
 const typeErrors: Readonly<Record<Kind, string>> = {

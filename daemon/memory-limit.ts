@@ -3,7 +3,7 @@ const mib = 2 ** 20
 const minMib = 128
 
 /** Returns the memory limit that a speaker needs for this many Services, as docs/install.md gives it. */
-export const speakerMemoryMib = (serviceCount: number): number => (serviceCount > 1_000 ? 192 : minMib)
+export const estimateSpeakerMemoryMib = (serviceCount: number): number => (serviceCount > 1_000 ? 192 : minMib)
 
 /**
  * Returns a warning if the Pod's memory limit is too low. Such a speaker is not OOM-killed: it thrashes on its own code

@@ -2,8 +2,8 @@ import type { ProbeReply } from "../actors/probe/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ProbeTargets, ProbeName } from "../diagnosis/observations.ts"
 import type { Exporter } from "./metrics/exporter.ts"
-import { type HttpHandler, json, text } from "./http/serve.ts"
-import { probeMetrics } from "./metrics/components.ts"
+import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
+import { exportProbeMetrics } from "./metrics/components.ts"
 
 type RunProbes = (
   service: string,
@@ -48,7 +48,7 @@ export class ProbeEndpoint {
 
   readonly handler: HttpHandler = async ({ method, path, query }) => {
     if (path !== "/debug/probe") return undefined
-    if (method !== "POST") return text("use POST", 405)
+    if (method !== "POST") return textResponse("use POST", 405)
     const service = query.get("service") ?? ""
     const requested = [...new Set((query.get("probes") ?? "").split(","))]
     const unknown = requested.find((name) => !isProbeName(name))
@@ -74,11 +74,11 @@ export class ProbeEndpoint {
       return this.#refuse("unknown-service", 404, `this speaker announces no Service ${service}`)
     }
     this.#count("answered")
-    return json(probed.observations)
+    return jsonResponse(probed.observations)
   }
 
   metrics(to: Exporter): void {
-    probeMetrics(
+    exportProbeMetrics(
       to,
       [...this.#counts].map(([outcome, count]) => [[outcome], count]),
     )
@@ -92,9 +92,9 @@ export class ProbeEndpoint {
     return isAdmitted
   }
 
-  #refuse(outcome: Outcome, status: number, message: string): ReturnType<typeof text> {
+  #refuse(outcome: Outcome, status: number, message: string): ReturnType<typeof textResponse> {
     this.#count(outcome)
-    return text(message, status)
+    return textResponse(message, status)
   }
 
   #count(outcome: Outcome): void {

@@ -4,11 +4,11 @@ import type { AccessCheck } from "../kubernetes/client/access.ts"
 import type { System } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
-import { actorsHandler, killHandler } from "./http/debug.ts"
-import { healthHandler } from "./http/health.ts"
-import { metricsHandler, openMetrics } from "./http/metrics-port.ts"
-import { profilingAddress, startProfiling } from "./http/profiling.ts"
-import { type HttpHandler, serve } from "./http/serve.ts"
+import { createActorsHandler, createKillHandler } from "./http/debug.ts"
+import { createHealthHandler } from "./http/health.ts"
+import { createMetricsHandler, openMetrics } from "./http/metrics-port.ts"
+import { parseProfilingAddress, startProfiling } from "./http/profiling.ts"
+import { type HttpHandler, serveHttp } from "./http/serve.ts"
 import type { ShutdownCause } from "./signals.ts"
 
 export interface RunOptions {
@@ -40,7 +40,7 @@ export async function runUntilStopped(running: RunOptions): Promise<number> {
     const shutdown = await Promise.race([context.signalled, waitForFailure(system)])
     if (shutdown.hasFailed) log.error("the root supervisor failed", { op: "shutdown", error: shutdown.reason })
     log.info("starting shutdown", { op: "shutdown", reason: shutdown.reason })
-    context.answer([healthHandler(() => "the daemon is shutting down")])
+    context.answer([createHealthHandler(() => "the daemon is shutting down")])
     if (!shutdown.hasFailed) await running.beforeStop()
     return shutdown.hasFailed ? 1 : 0
   } finally {
@@ -52,9 +52,9 @@ export async function runUntilStopped(running: RunOptions): Promise<number> {
 /** Opens the metrics, debug and profiling ports in the background. */
 function openPorts({ context, system, ...running }: RunOptions): void {
   const { flags, log, tls, ports } = context
-  const health = healthHandler(running.notReady, running.readyText)
-  const debugHandlers = [...running.handlers, actorsHandler(system)]
-  const metrics = metricsHandler(running.metrics)
+  const health = createHealthHandler(running.notReady, running.readyText)
+  const debugHandlers = [...running.handlers, createActorsHandler(system)]
+  const metrics = createMetricsHandler(running.metrics)
   context.answer([health, ...[...(running.guards ?? []), ...debugHandlers, metrics].map(localOnly)])
 
   const port = flags.number("port")
@@ -70,15 +70,15 @@ function openPorts({ context, system, ...running }: RunOptions): void {
   }
   const socket = flags.text("debug-socket")
   if (socket !== "") {
-    const changing = [...(running.socketHandlers ?? []), killHandler(system, flags.boolean("debug-kill"))]
-    ports.keepOpen("debug", () => serve({ socket }, [health, ...debugHandlers, metrics, ...changing]))
+    const changing = [...(running.socketHandlers ?? []), createKillHandler(system, flags.boolean("debug-kill"))]
+    ports.keepOpen("debug", () => serveHttp({ socket }, [health, ...debugHandlers, metrics, ...changing]))
   }
   const profiled = flags.text("pprof-bind-address")
   if (profiled !== "") {
-    const at = profilingAddress(profiled)
+    const at = parseProfilingAddress(profiled)
     if (!at.ok) throw new UserError(at.error)
     const profiling = startProfiling()
-    ports.keepOpen("profiling", async () => serve(at.value, [(await profiling).handler]))
+    ports.keepOpen("profiling", async () => serveHttp(at.value, [(await profiling).handler]))
   }
 }
 

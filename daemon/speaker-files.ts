@@ -1,18 +1,18 @@
 import fs from "node:fs"
 import { parse } from "yaml"
-import { compilePattern } from "../actors/layer2/selection.ts"
-import type { Settings } from "../cluster/swim/settings.ts"
+import { compileInterfacePattern } from "../actors/layer2/selection.ts"
+import type { SwimSettings } from "../cluster/swim/settings.ts"
 import { UserError } from "../common/user-error.ts"
 import { memberlistFile, parseMemberlistSettings } from "./memberlist-file.ts"
 
-export const excludeFile = "/etc/metallb/excludel2.yaml"
+export const excludedInterfacesFile = "/etc/metallb/excludel2.yaml"
 
 /**
  * Reads MetalLB's list of interfaces to exclude from layer 2, as one regular expression. Returns undefined if there is
  * none.
  * @throws {UserError} if the file is invalid.
  */
-export function excludedInterfaces(file = excludeFile): string | undefined {
+export function readExcludedInterfaces(file = excludedInterfacesFile): string | undefined {
   const text = readIfExists(file)
   if (text === undefined) return undefined
   const invalid = (reason: string) =>
@@ -27,7 +27,7 @@ export function excludedInterfaces(file = excludeFile): string | undefined {
   }
   if (!Array.isArray(list) || !list.every((one) => typeof one === "string")) throw invalid("not a list of strings")
   const pattern = list.length === 0 ? undefined : list.map((one) => `(${one})`).join("|")
-  const compiled = compilePattern("excludeInterfaces", pattern)
+  const compiled = compileInterfacePattern("excludeInterfaces", pattern)
   if (!compiled.ok) throw invalid(compiled.error.message)
   return pattern
 }
@@ -36,7 +36,7 @@ export function excludedInterfaces(file = excludeFile): string | undefined {
  * Reads MetalLB's memberlist file, which overrides `--ml-wan-config`. Returns undefined if it is missing.
  * @throws {UserError} if the file is invalid.
  */
-export function memberlistFromFile(file = memberlistFile): Settings | undefined {
+export function readMemberlistSettings(file = memberlistFile): SwimSettings | undefined {
   const text = readIfExists(file)
   if (text === undefined) return undefined
   const settings = parseMemberlistSettings(text.toString("utf8"))

@@ -1,5 +1,5 @@
 import { minPacketsPerSecond } from "../actors/layer2/node-resources.ts"
-import { compilePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
+import { compileInterfacePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../actors/announcer/messages.ts"
 import type { ProbeReply } from "../actors/probe/messages.ts"
@@ -8,17 +8,17 @@ import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors
 import type { GossipCounters } from "../cluster/messages.ts"
 import { resolveGossipConfig } from "../cluster/gossip-config.ts"
 import { nodeMetaVersion } from "../cluster/node-meta.ts"
-import { descriptorTable } from "../io/descriptors.ts"
+import { createDescriptorTable } from "../io/descriptors.ts"
 import { disableParallelGc } from "../io/priority.ts"
 import { createAccessCheck } from "../kubernetes/client/access.ts"
-import { kubernetesClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { realEnvironment } from "../supervision/real-environment.ts"
+import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import { refTo, startSystem, type System } from "../supervision/system.ts"
+import { createActorRef, startSystem, type System } from "../supervision/system.ts"
 import type { FrrHost } from "../config/frr-host.ts"
-import { realTime } from "../kubernetes/client/time.ts"
+import { systemClock } from "../kubernetes/client/time.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
 import type { ProbeThreadConfig } from "./threads/probe.ts"
@@ -27,32 +27,32 @@ import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
 import { awaitFrrSessions } from "./frr/readiness.ts"
-import { stepDownCounter, stepDownsOf } from "./threads/real-time.ts"
-import { threadModule } from "./threads/thread.ts"
+import { createStepDownCounter, readStepDowns } from "./threads/real-time.ts"
+import { getThreadModule } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
-import { type BgpBackend, selectBgpBackend, connectFrrSidecar, frrEntry } from "./bgp-backend.ts"
+import { type BgpBackend, selectBgpBackend, connectFrrSidecar, createFrrEntry } from "./bgp-backend.ts"
 import { checkMemoryLimit } from "./memory-limit.ts"
-import { commonMetrics, eventMetrics, scrape } from "./metrics/metrics.ts"
-import { drainHandler, drainStatusHandler } from "./drain.ts"
+import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
+import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
 import { ProbeEndpoint } from "./probe.ts"
 import { openWitness } from "./witness/open.ts"
 import { runUntilStopped } from "./run.ts"
-import { json, text } from "./http/serve.ts"
+import { jsonResponse, textResponse } from "./http/serve.ts"
 import { requireDebugToken } from "./http/debug-access.ts"
-import { captureHandler } from "./capture.ts"
+import { createCaptureHandler } from "./capture.ts"
 import { startHistory } from "./history.ts"
-import { gossipMetrics } from "./metrics/gossip.ts"
+import { exportGossipMetrics } from "./metrics/gossip.ts"
 import { loadGossipSecret } from "./gossip-secret.ts"
-import { excludedInterfaces, memberlistFromFile } from "./speaker-files.ts"
-import { speakerMetrics, speakerWork } from "./metrics/speaker.ts"
-import { workMetrics, workOf } from "./metrics/work.ts"
+import { readExcludedInterfaces, readMemberlistSettings } from "./speaker-files.ts"
+import { exportSpeakerMetrics, listSpeakerWorkQueues } from "./metrics/speaker.ts"
+import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { addressProbeActor } from "../actors/address-probe/address-probe.ts"
 import { probeConfigMap } from "../config/address-probes.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
 import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
-import { realtimeMetrics } from "./metrics/components.ts"
+import { exportRealtimeMetrics } from "./metrics/components.ts"
 
 /** The check interval for an API server whose node this speaker does not probe. A silent node triggers a check at once. */
 const apiHealthCheckMs = 2_000
@@ -61,13 +61,13 @@ const replyTimeoutMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: stepDownCounter(), bfd: stepDownCounter() }
+const stepDowns = { layer2: createStepDownCounter(), bfd: createStepDownCounter() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function speakerMain(context: DaemonContext): Promise<number> {
+export async function runSpeaker(context: DaemonContext): Promise<number> {
   const { flags, log, namespace } = context
   const nodeName = flags.text("node-name")
   if (nodeName === "") throw new UserError("must specify --node-name or METALLB_NODE_NAME")
@@ -89,7 +89,7 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
   const secret = gossip && loadGossipSecret(cluster.value, context)
   const keyed = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
   const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
-  const api = kubernetesClusterApi(cluster.value, {
+  const api = createClusterApi(cluster.value, {
     namespace,
     podName: flags.text("pod-name"),
     isSpeaker: true,
@@ -105,12 +105,12 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
     api.frrK8s({ namespace: frrK8sNamespace, nodeName }).desire(undefined)
   const system = startSystem({
     name: "speaker",
-    environment: context.simulation?.environment ?? realEnvironment(),
+    environment: context.simulation?.environment ?? createRealEnvironment(),
     log,
     crashed: (...crash) => history.crashed(...crash),
   })
   const history = startHistory(system, context, { component: "speaker", name: nodeName })
-  const capturing = captureHandler(system, {
+  const capturing = createCaptureHandler(system, {
     isAllowed: flags.boolean("capture"),
     gossip: gossip && { address: gossip.bindAddress, port: gossip.bindPort },
     logLevel: context.logLevel,
@@ -142,7 +142,7 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
     ? ({ kind: "inline", actor: conflictDetectorActor, config: {} } as const)
     : detectorThread(context.logLevel)
   system.spawn({ id: "address-probe", actor: addressProbeActor, config: { nodeName, api, store, detector } })
-  const speaker = refTo<SpeakerMessage>("/speaker")
+  const speaker = createActorRef<SpeakerMessage>("/speaker")
   secret?.follow((keyring) => system.send(speaker, { kind: "keyring", keyring }))
   let synced = false
   let configured = false
@@ -152,7 +152,7 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
     configured ||= answer?.configuration.loaded ?? false
     return answer
   }
-  const frrSessions = frr && awaitFrrSessions(realTime)
+  const frrSessions = frr && awaitFrrSessions(systemClock)
   const drainStatus = () => querySpeaker<DrainStatus>(system, speaker, (replyTo) => ({ kind: "drain-status", replyTo }))
   const probing = new ProbeEndpoint((service, probeNames, targets) =>
     querySpeaker<ProbeReply>(
@@ -177,34 +177,34 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
       },
       metrics: () =>
         scrape(async (to) => {
-          commonMetrics(to, system, cluster.value)
+          exportCommonMetrics(to, system, cluster.value)
           context.ports.metrics(to)
           probing.metrics(to)
           await history.metrics(to)
           const own = await querySpeaker<SpeakerMetrics>(system, speaker, (replyTo) => ({ kind: "metrics", replyTo }))
-          if (own) speakerMetrics(to, own)
+          if (own) exportSpeakerMetrics(to, own)
           if (config.threads.gossip !== undefined) {
             const make = (replyTo: ActorRef<GossipCounters>) => ({ kind: "gossip-counters", replyTo }) as const
-            gossipMetrics(to, await querySpeaker<GossipCounters>(system, speaker, make))
+            exportGossipMetrics(to, await querySpeaker<GossipCounters>(system, speaker, make))
           }
-          realtimeMetrics(
+          exportRealtimeMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], stepDownsOf(counter)]),
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readStepDowns(counter)]),
           )
           const writes = api.writeCounts()
-          workMetrics(to, [
-            ...(own ? speakerWork(own) : []),
-            workOf("servicel2status", writes.servicel2statuses),
-            workOf("servicebgpstatus", writes.servicebgpstatuses),
-            workOf("ConfigurationStateController", writes.configurationstates),
+          exportWorkQueueMetrics(to, [
+            ...(own ? listSpeakerWorkQueues(own) : []),
+            toWorkQueueMetrics("servicel2status", writes.servicel2statuses),
+            toWorkQueueMetrics("servicebgpstatus", writes.servicebgpstatuses),
+            toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
           ])
-          eventMetrics(to, api.eventCounts())
+          exportEventMetrics(to, api.eventCounts())
         }),
       access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
       guards: [requireDebugToken(cluster.value, namespace)],
       handlers: [
         async ({ path, query }) =>
-          path === "/debug/status" ? json((await status(statusQueryOf(query))) ?? null) : undefined,
+          path === "/debug/status" ? jsonResponse((await status(statusQueryOf(query))) ?? null) : undefined,
         async ({ path, query }) => {
           if (path !== "/debug/bgp/routes") return undefined
           const name = query.get("peer") ?? ""
@@ -213,17 +213,19 @@ export async function speakerMain(context: DaemonContext): Promise<number> {
             name,
             replyTo,
           }))
-          return json(routes ?? null)
+          return jsonResponse(routes ?? null)
         },
-        drainStatusHandler(drainStatus),
+        createDrainStatusHandler(drainStatus),
         ({ path }) =>
-          context.simulation && path === "/debug/probe" ? text("a simulated network cannot be probed", 501) : undefined,
+          context.simulation && path === "/debug/probe"
+            ? textResponse("a simulated network cannot be probed", 501)
+            : undefined,
         probing.handler,
         history.handler,
         capturing,
       ],
       socketHandlers: [
-        drainHandler({
+        createDrainHandler({
           status: drainStatus,
           drain: (drained) => system.send(speaker, { kind: "drain", drained }),
         }),
@@ -272,16 +274,16 @@ function parseConflictPolicy(text: string): "defend" | "cease" {
   throw new UserError(`--layer2-conflicts must be defend or cease, got ${JSON.stringify(text)}`)
 }
 
-const thread = (name: Parameters<typeof threadModule>[0], config: unknown) =>
-  ({ kind: "module", url: threadModule(name), config }) as const
+const thread = (name: Parameters<typeof getThreadModule>[0], config: unknown) =>
+  ({ kind: "module", url: getThreadModule(name), config }) as const
 
 const detectorThread = (logLevel: LogLevel) =>
   thread(
     "address-probe",
     omitUndefined<AddressProbeThreadConfig>({
       logLevel,
-      descriptors: descriptorTable(),
-      excludeInterfaces: excludedInterfaces(),
+      descriptors: createDescriptorTable(),
+      excludeInterfaces: readExcludedInterfaces(),
     }),
   )
 
@@ -291,14 +293,14 @@ function bgpThreads(
   frr: FrrHost | undefined,
   logLevel: LogLevel,
 ): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
-  if (backend.kind !== "native" && frr !== undefined) return { bgp: frrEntry(frr) }
+  if (backend.kind !== "native" && frr !== undefined) return { bgp: createFrrEntry(frr) }
   const bgp: BgpThreadConfig = { logLevel }
-  const bfd: BfdThreadConfig = { logLevel, descriptors: descriptorTable(), stepDowns: stepDowns.bfd }
+  const bfd: BfdThreadConfig = { logLevel, descriptors: createDescriptorTable(), stepDowns: stepDowns.bfd }
   return { bgp: thread("bgp", bgp), bfd: thread("bfd", bfd) }
 }
 
 function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["threads"], "gossip" | "bgp" | "bfd"> {
-  const excludeInterfaces = excludedInterfaces()
+  const excludeInterfaces = readExcludedInterfaces()
   const packetLimit = flags.number("layer2-max-packets-per-second")
   if (packetLimit !== 0 && packetLimit < minPacketsPerSecond)
     throw new UserError(
@@ -307,7 +309,7 @@ function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["t
   const repeatSeconds = flags.number("layer2-repeat-seconds")
   const layer2: Layer2ThreadConfig = omitUndefined({
     logLevel,
-    descriptors: descriptorTable(),
+    descriptors: createDescriptorTable(),
     stepDowns: stepDowns.layer2,
     excludeInterfaces,
     ...(repeatSeconds === 0 ? {} : { repeatSeconds }),
@@ -315,14 +317,18 @@ function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["t
     promiscuousInterfaces: interfacesOf(flags, "layer2-promiscuous", "promiscuousInterfaces"),
     allMulticastInterfaces: interfacesOf(flags, "layer2-allmulti", "allMulticastInterfaces"),
   })
-  const observer: ProbeThreadConfig = omitUndefined({ logLevel, descriptors: descriptorTable(), excludeInterfaces })
+  const observer: ProbeThreadConfig = omitUndefined({
+    logLevel,
+    descriptors: createDescriptorTable(),
+    excludeInterfaces,
+  })
   return { layer2: thread("layer2", layer2), observer: thread("probe", observer) }
 }
 
 /** Validates an interface pattern. An empty pattern matches nothing. */
 function interfacesOf(flags: FlagValues, flag: string, field: InterfacePattern): string {
   const pattern = flags.text(flag)
-  const compiled = compilePattern(field, pattern)
+  const compiled = compileInterfacePattern(field, pattern)
   if (!compiled.ok) throw new UserError(`${flag}: ${compiled.error.message}`)
   return pattern
 }
@@ -340,7 +346,7 @@ function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): 
     name: nodeName,
     bindAddress,
     bindPort: port === "" ? 7946 : Number(port),
-    profile: memberlistFromFile() ?? (flags.boolean("ml-wan-config") ? "wan" : "lan"),
+    profile: readMemberlistSettings() ?? (flags.boolean("ml-wan-config") ? "wan" : "lan"),
     silentUntilPeers: true,
     nodeMeta: {
       version: nodeMetaVersion,

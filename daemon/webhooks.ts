@@ -9,10 +9,10 @@ import type { DaemonContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
 import type { Exporter } from "./metrics/exporter.ts"
 import type { HttpPort } from "./http/ports.ts"
-import { type RequestHead, serve } from "./http/serve.ts"
+import { type RequestHead, serveHttp } from "./http/serve.ts"
 import { type MeasuredWebhooks, instrumentWebhooks } from "./metrics/webhook.ts"
-import { type WorkQueueMetrics, workOf } from "./metrics/work.ts"
-import { webhookOutcomeMetrics } from "./metrics/components.ts"
+import { type WorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
+import { exportWebhookOutcomeMetrics } from "./metrics/components.ts"
 
 export type WebhookMode = "enabled" | "disabled" | "onlywebhook"
 
@@ -20,7 +20,7 @@ export type WebhookMode = "enabled" | "disabled" | "onlywebhook"
  * Parses `--webhook-mode`.
  * @throws {UserError} if it is invalid.
  */
-export function webhookMode(flags: FlagValues): WebhookMode {
+export function readWebhookMode(flags: FlagValues): WebhookMode {
   const mode = flags.text("webhook-mode")
   if (mode !== "enabled" && mode !== "disabled" && mode !== "onlywebhook") {
     throw new UserError(`invalid webhookmode value ${JSON.stringify(mode)}: must be enabled, disabled or onlywebhook`)
@@ -74,12 +74,12 @@ export function startWebhooks(
   return {
     metrics(to) {
       measured.metrics(to)
-      webhookOutcomeMetrics(
+      exportWebhookOutcomeMetrics(
         to,
         handlers.counts().map(({ path, outcome, count }) => [[path, outcome], count]),
       )
     },
-    work: () => (rotation ? [workOf("cert-rotator", rotation.counts())] : []),
+    work: () => (rotation ? [toWorkQueueMetrics("cert-rotator", rotation.counts())] : []),
     stop: () => certificates.stop(),
   }
 }
@@ -105,7 +105,8 @@ function webhookPort(
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), bodies }
   let newest: KeyPair
   let port: HttpPort | undefined
-  const open = () => serve({ ...at, tls: { settings, pair: newest, http2: flags.boolean("webhook-http2") } }, [handler])
+  const open = () =>
+    serveHttp({ ...at, tls: { settings, pair: newest, http2: flags.boolean("webhook-http2") } }, [handler])
   return (pair) => {
     newest = pair
     port?.server()?.use(pair)

@@ -1,11 +1,11 @@
-import type { Silence } from "../cluster/node-watch/watch.ts"
+import type { NodeSilence } from "../cluster/node-watch/watch.ts"
 import type { Verdict } from "./verdict.ts"
 
-/** The input of `judgeNode`. */
+/** The input of `decideNodeState`. */
 export interface NodeEvidence {
   readonly node: string
   /** Current reports, by the node of the reporting speaker. */
-  readonly reports: ReadonlyMap<string, Silence>
+  readonly reports: ReadonlyMap<string, NodeSilence>
   /** Speakers whose report of this node arrived late, and that have not confirmed it with a newer one yet. */
   readonly late: ReadonlySet<string>
   /** All nodes of the cluster. */
@@ -62,7 +62,7 @@ const settledMs = 10_000
  * Decides whether a node is dead. A false positive removes healthy Pods, whereas Kubernetes detects a dead node anyway
  * after about 40 s. So any contradicting evidence wins.
  */
-export function judgeNode(evidence: NodeEvidence): NodeVerdict {
+export function decideNodeState(evidence: NodeEvidence): NodeVerdict {
   const { node, nodes, dead, limits } = evidence
   const notDead = (...reasons: readonly NodeReason[]): NodeVerdict => ({ decision: "not-dead", reasons })
   const known = nodes.get(node)

@@ -17,7 +17,7 @@ export interface ConditionKind {
 }
 
 /** The condition that two nodes announce the same address of a Service. */
-export const splitBrain: ConditionKind = {
+export const splitBrainCondition: ConditionKind = {
   type: `${apiGroup}/SplitBrain`,
   reasons: ["GossipSplit", "BothAnnounce"],
   status: "True",
@@ -29,7 +29,7 @@ export const splitBrain: ConditionKind = {
 }
 
 /** The condition that other nodes or routers can reach the addresses of a Service. */
-export const reachable: ConditionKind = {
+export const reachableCondition: ConditionKind = {
   type: `${apiGroup}/Reachable`,
   reasons: ["NoReply", "NoSession"],
   better: ["RequestsLost", "RepliesLost", "NotAnswering"],
@@ -43,7 +43,7 @@ export const reachable: ConditionKind = {
 }
 
 /** One speaker's finding about a Service. */
-export interface Claim extends Pick<ServiceFinding, "reason" | "message" | "nodes"> {
+export interface ConditionClaim extends Pick<ServiceFinding, "reason" | "message" | "nodes"> {
   /**
    * True if it was reported after this controller started. An older finding may come from a node that is gone, so it
    * can keep a condition but not raise one.
@@ -52,10 +52,10 @@ export interface Claim extends Pick<ServiceFinding, "reason" | "message" | "node
 }
 
 /** Returns the condition to write, given the `present` one and `all` findings. Returns undefined if nothing changes. */
-export function conditionToWrite(
+export function decideCondition(
   { status, over, reasons, better = [] }: ConditionKind,
   present: ServiceCondition | undefined,
-  all: readonly Claim[],
+  all: readonly ConditionClaim[],
 ): ServiceCondition | undefined {
   const isSaid = present?.status === status
   const byReason = Map.groupBy(all, ({ reason }) => reason)

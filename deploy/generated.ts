@@ -1,43 +1,43 @@
-import { dashboard } from "./grafana/dashboard.ts"
+import { buildDashboard } from "./grafana/dashboard.ts"
 import { readFileSync } from "node:fs"
 import { stringify } from "yaml"
-import { definitions } from "../kubernetes/resources/definitions.ts"
-import { crdYaml } from "../kubernetes/resources/yaml.ts"
+import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
+import { formatCrdYaml } from "../kubernetes/resources/yaml.ts"
 import {
-  definitionTemplate,
-  excludeInterfacesTemplate,
-  fenceTemplate,
-  rolesTemplate,
-  webhooksTemplate,
+  toCrdTemplate,
+  toExcludeInterfacesTemplate,
+  toFenceTemplate,
+  toRolesTemplate,
+  toWebhooksTemplate,
 } from "./chart-templates.ts"
 import pkg from "../package.json" with { type: "json" }
 import { placeholderRepository } from "./image/repository.ts"
-import { valuesPage } from "./values-page.ts"
-import { knownKeys, valuesSchema } from "./values-schema.ts"
-import { metricsPage } from "./metrics-page.ts"
+import { renderValuesPage } from "./values-page.ts"
+import { listKnownKeys, buildValuesSchema } from "./values-schema.ts"
+import { renderMetricsPage } from "./metrics-page.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
-export function generated(): ReadonlyMap<string, string> {
+export function generateFiles(): ReadonlyMap<string, string> {
   const files = new Map<string, string>()
   const written = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")
-  for (const definition of definitions) {
+  for (const definition of customResourceDefinitions) {
     const { plural } = definition.spec.names
-    files.set(definitionFile(plural), crdYaml(definition))
-    files.set(`chart/templates/definitions/${plural}.yaml`, definitionTemplate(crdYaml(definition)))
+    files.set(definitionFile(plural), formatCrdYaml(definition))
+    files.set(`chart/templates/definitions/${plural}.yaml`, toCrdTemplate(formatCrdYaml(definition)))
   }
   files.set("kustomization.yaml", kustomization())
-  files.set("chart/files/dashboard.json", `${JSON.stringify(dashboard(), null, 2)}\n`)
+  files.set("chart/files/dashboard.json", `${JSON.stringify(buildDashboard(), null, 2)}\n`)
   files.set("chart/files/frr-reloader.sh", written("../daemon/frr/frr-reloader.sh"))
   files.set("chart/Chart.yaml", chart())
-  const schema = valuesSchema(written("chart/values.yaml"))
+  const schema = buildValuesSchema(written("chart/values.yaml"))
   files.set("chart/values.schema.json", `${JSON.stringify(schema, null, 2)}\n`)
-  files.set("chart/files/known-keys.json", `${JSON.stringify(knownKeys(schema), null, 2)}\n`)
-  files.set("../docs/metrics.md", metricsPage())
-  files.set("../docs/values.md", valuesPage(written("chart/values.yaml")))
-  files.set("chart/templates/roles.yaml", rolesTemplate(written("rbac.yaml")))
-  files.set("chart/templates/fence-dead-nodes.yaml", fenceTemplate(written("fence-dead-nodes.yaml")))
-  files.set("chart/templates/webhooks.yaml", webhooksTemplate(written("webhooks.yaml")))
-  files.set("chart/templates/exclude-interfaces.yaml", excludeInterfacesTemplate(written("exclude-interfaces.yaml")))
+  files.set("chart/files/known-keys.json", `${JSON.stringify(listKnownKeys(schema), null, 2)}\n`)
+  files.set("../docs/metrics.md", renderMetricsPage())
+  files.set("../docs/values.md", renderValuesPage(written("chart/values.yaml")))
+  files.set("chart/templates/roles.yaml", toRolesTemplate(written("rbac.yaml")))
+  files.set("chart/templates/fence-dead-nodes.yaml", toFenceTemplate(written("fence-dead-nodes.yaml")))
+  files.set("chart/templates/webhooks.yaml", toWebhooksTemplate(written("webhooks.yaml")))
+  files.set("chart/templates/exclude-interfaces.yaml", toExcludeInterfacesTemplate(written("exclude-interfaces.yaml")))
   return files
 }
 
@@ -46,7 +46,7 @@ const definitionFile = (plural: string) => `crds/${plural}.yaml`
 function kustomization(): string {
   const resources = [
     "namespace.yaml",
-    ...definitions.map(({ spec }) => definitionFile(spec.names.plural)),
+    ...customResourceDefinitions.map(({ spec }) => definitionFile(spec.names.plural)),
     "rbac.yaml",
     "exclude-interfaces.yaml",
     "webhooks.yaml",

@@ -1,13 +1,18 @@
-import { deadNodeMetrics } from "../daemon/dead-nodes.ts"
+import { exportDeadNodeMetrics } from "../daemon/dead-nodes.ts"
 import { HttpPorts } from "../daemon/http/ports.ts"
-import { historyMetrics, probeMetrics, realtimeMetrics, webhookOutcomeMetrics } from "../daemon/metrics/components.ts"
-import { controllerMetrics, leaderMetrics } from "../daemon/metrics/controller.ts"
+import {
+  exportHistoryMetrics,
+  exportProbeMetrics,
+  exportRealtimeMetrics,
+  exportWebhookOutcomeMetrics,
+} from "../daemon/metrics/components.ts"
+import { exportControllerMetrics, exportLeaderMetrics } from "../daemon/metrics/controller.ts"
 import type { Exporter } from "../daemon/metrics/exporter.ts"
-import { gossipMetrics } from "../daemon/metrics/gossip.ts"
-import { clientMetrics, commonMetrics, eventMetrics } from "../daemon/metrics/metrics.ts"
-import { speakerMetrics } from "../daemon/metrics/speaker.ts"
+import { exportGossipMetrics } from "../daemon/metrics/gossip.ts"
+import { exportClientMetrics, exportCommonMetrics, exportEventMetrics } from "../daemon/metrics/metrics.ts"
+import { exportSpeakerMetrics } from "../daemon/metrics/speaker.ts"
 import { instrumentWebhooks } from "../daemon/metrics/webhook.ts"
-import { workMetrics } from "../daemon/metrics/work.ts"
+import { exportWorkQueueMetrics } from "../daemon/metrics/work.ts"
 
 /** A stub for any state, in which every field exists, every list is empty and every number is 0, so that no metric is skipped. */
 const stub = new Proxy(() => {}, {
@@ -19,18 +24,26 @@ const stub = new Proxy(() => {}, {
 }) as never
 
 function exportShared(to: Exporter): void {
-  commonMetrics(to, stub, { server: "https://kubernetes", counters: () => [] })
-  for (const exportTo of [clientMetrics, eventMetrics, historyMetrics, workMetrics]) exportTo(to, stub)
+  exportCommonMetrics(to, stub, { server: "https://kubernetes", counters: () => [] })
+  for (const exportTo of [exportClientMetrics, exportEventMetrics, exportHistoryMetrics, exportWorkQueueMetrics])
+    exportTo(to, stub)
   new HttpPorts(stub).metrics(to)
 }
 
 function exportController(to: Exporter): void {
-  for (const exportTo of [controllerMetrics, leaderMetrics, deadNodeMetrics, webhookOutcomeMetrics]) exportTo(to, stub)
+  for (const exportTo of [
+    exportControllerMetrics,
+    exportLeaderMetrics,
+    exportDeadNodeMetrics,
+    exportWebhookOutcomeMetrics,
+  ])
+    exportTo(to, stub)
   instrumentWebhooks(stub, stub).metrics(to)
 }
 
 function exportSpeaker(to: Exporter): void {
-  for (const exportTo of [speakerMetrics, gossipMetrics, probeMetrics, realtimeMetrics]) exportTo(to, stub)
+  for (const exportTo of [exportSpeakerMetrics, exportGossipMetrics, exportProbeMetrics, exportRealtimeMetrics])
+    exportTo(to, stub)
 }
 
 /** Returns one Markdown table row for each metric that `exportTo` declares. */
@@ -46,7 +59,7 @@ const formatTable = (rows: ReadonlySet<string>) =>
   ["| Metric | Type | Labels | Description |", "|---|---|---|---|", ...[...rows].toSorted()].join("\n")
 
 /** Returns `docs/metrics.md`, generated from the daemons' own exporters. */
-export function metricsPage(): string {
+export function renderMetricsPage(): string {
   const shared = collectRows(exportShared)
   return `# Metrics
 

@@ -1,7 +1,7 @@
 import { isMap, isScalar, isSeq, parseDocument, type YAMLMap } from "yaml"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Schema as CrdSchema } from "../config/resources/schema.ts"
-import { specs } from "../config/resources/specs.ts"
+import type { TypedSchema as CrdSchema } from "../config/resources/schema.ts"
+import { specSchemas } from "../config/resources/specs.ts"
 
 type Schema = Readonly<Record<string, unknown>>
 
@@ -10,7 +10,7 @@ type Schema = Readonly<Record<string, unknown>>
  * MetalLB's chart, and `NOTES.txt` lists them.
  * @throws {Error} if the file is not a map, or a key has no default.
  */
-export function valuesSchema(valuesYaml: string): Schema {
+export function buildValuesSchema(valuesYaml: string): Schema {
   const root = parseDocument(valuesYaml).contents
   if (!isMap(root)) throw new Error("values.yaml is not a map")
   const { properties } = objectSchema(root, [], { global: anything })
@@ -23,10 +23,10 @@ export function valuesSchema(valuesYaml: string): Schema {
 }
 
 /** Returns the keys of a schema as a tree with `true` as leaves. Templates cannot read values.schema.json itself. */
-export function knownKeys({ properties }: Schema): unknown {
+export function listKnownKeys({ properties }: Schema): unknown {
   if (properties === undefined) return true
   return Object.fromEntries(
-    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, knownKeys(inner)]),
+    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, listKnownKeys(inner)]),
   )
 }
 
@@ -87,12 +87,12 @@ const constraints: Readonly<Record<string, Schema>> = {
     ...nullable("array"),
     items: { type: "string", pattern: "^[0-9a-fA-F.:]+(/[0-9]+| *- *[0-9a-fA-F.:]+)$" },
   },
-  ipAddressPools: resourceList(specs.IPAddressPool),
-  l2Advertisements: resourceList(specs.L2Advertisement),
-  bgpAdvertisements: resourceList(specs.BGPAdvertisement),
-  bgpPeers: resourceList(specs.BGPPeer),
-  bfdProfiles: resourceList(specs.BFDProfile),
-  communities: resourceList(specs.Community),
+  ipAddressPools: resourceList(specSchemas.IPAddressPool),
+  l2Advertisements: resourceList(specSchemas.L2Advertisement),
+  bgpAdvertisements: resourceList(specSchemas.BGPAdvertisement),
+  bgpPeers: resourceList(specSchemas.BGPPeer),
+  bfdProfiles: resourceList(specSchemas.BFDProfile),
+  communities: resourceList(specSchemas.Community),
   logLevel: oneOf("all", "debug", "info", "warn", "error", "none", ""),
   pullPolicy: oneOf("Always", "IfNotPresent", "Never", ""),
   "tls.minVersion": oneOf("VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13", ""),

@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import { run } from "../lab/run.ts"
-import { program } from "./programs/build.ts"
+import { getProgramPath } from "./programs/build.ts"
 
 interface CommandOptions {
   readonly input?: string
@@ -11,7 +11,7 @@ interface CommandOptions {
  * Runs kubectl and Helm as cluster administrator. Each method returns the standard output.
  * @throws {UserError} with the error output if the program fails.
  */
-export interface Administrator {
+export interface AdminClient {
   kubectl(args: readonly string[], options?: CommandOptions): Promise<string>
   helm(args: readonly string[], options?: CommandOptions): Promise<string>
   /** Runs `kubectl apply` with these objects. */
@@ -32,19 +32,19 @@ async function describePods(kubeconfig: string, namespace: string): Promise<stri
   return `${await kubectl("get", "pods", "--output=wide")}\n${await kubectl("logs", ...last)}`
 }
 
-/** Creates an `Administrator` for the kubeconfig at this path. */
-export function administrator(kubeconfig: string): Administrator {
+/** Creates an `AdminClient` for the kubeconfig at this path. */
+export function createAdminClient(kubeconfig: string): AdminClient {
   const output = async (command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> => {
     const ran = await run(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...options })
     if (ran.code !== 0) throw new UserError(`${command.split("/").at(-1)} ${args.join(" ")}: ${ran.error.trim()}`)
     return ran.out
   }
-  const kubectl: Administrator["kubectl"] = (args, options) => output("kubectl", args, options)
+  const kubectl: AdminClient["kubectl"] = (args, options) => output("kubectl", args, options)
   return {
     kubectl,
     async helm(args, options) {
       try {
-        return await output(await program("helm"), args, options)
+        return await output(await getProgramPath("helm"), args, options)
       } catch (error) {
         const namespace = args[args.indexOf("--namespace") + 1]
         if (!(error instanceof UserError) || !args.includes("--wait") || namespace === undefined) throw error

@@ -1,23 +1,23 @@
 import path from "node:path"
-import { lock, unlock } from "../lab/lock.ts"
-import { kubeconfigPath } from "../lab/layout.ts"
-import { nodeMacs } from "../lab/network.ts"
-import { type ProcessTable, type Program, processTable } from "../lab/processes.ts"
-import { router } from "../lab/router.ts"
+import { lockLab, unlockLab } from "../lab/lock.ts"
+import { getKubeconfigPath } from "../lab/layout.ts"
+import { readNodeMacs } from "../lab/network.ts"
+import { type ProcessTable, type Program, createProcessTable } from "../lab/processes.ts"
+import { defineRouterProgram } from "../lab/router.ts"
 import { type RunResult, run } from "../lab/run.ts"
 import { unlessStopped, until } from "../lab/wait.ts"
-import { program, programsBuilt } from "./programs/build.ts"
-import { type Administrator, administrator, succeeds } from "./administrator.ts"
+import { getProgramPath, programsBuilt } from "./programs/build.ts"
+import { type AdminClient, createAdminClient, succeeds } from "./administrator.ts"
 import { proxyBinding, startControlPlane } from "./control-plane.ts"
 import { startNamespaceProxy } from "./proxy.ts"
 import { writeImages } from "./images.ts"
-import { type ClusterLayout, clusterLayout, type NodeHost } from "./layout.ts"
+import { type ClusterLayout, createClusterLayout, type NodeHost } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
-import { firstProcess, nodeProgram, removeCgroups } from "./node.ts"
+import { findInitProcess, defineNodeProgram, removeCgroups } from "./node.ts"
 import { resetNetworkState, routeApi } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
-export interface DevCluster extends Administrator {
+export interface DevCluster extends AdminClient {
   readonly layout: ClusterLayout
   /** Path of the administrator's kubeconfig. It works outside the namespaces. */
   readonly kubeconfig: string
@@ -57,12 +57,12 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
   const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
   const unless = <T>(work: Promise<T>): Promise<T> => unlessStopped(options.stopped, work)
   if (!programsBuilt()) onProgress("building Kubernetes; this takes about ten minutes, once on this machine …")
-  const programs = path.dirname(await unless(program("kubelet")))
-  const layout = clusterLayout(name, nodes)
-  await lock(layout)
+  const programs = path.dirname(await unless(getProgramPath("kubelet")))
+  const layout = createClusterLayout(name, nodes)
+  await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [
     async () => {
-      await unlock(layout)
+      await unlockLab(layout)
       removeCgroups(layout)
     },
   ]
@@ -78,7 +78,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     await buildClusterNetwork(layout)
     onProgress("created the switch, the client and the router")
 
-    const processes = processTable(layout.directory, {
+    const processes = createProcessTable(layout.directory, {
       exited: (name, exitStatus) => onProgress(`${name} exited (${exitStatus}) and is being restarted`),
     })
     undo.push(() => processes.stopAll())
@@ -86,16 +86,16 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     undo.push(() => proxy.close())
     const controlPlane = await startControlPlane(layout, processes, proxy.port, stacked)
     proxy.open(controlPlane.server)
-    processes.start(router(layout))
+    processes.start(defineRouterProgram(layout))
 
     const images = `${layout.directory}/images`
     await unless(writeImages(images, { frr: options.frr === true }))
     onProgress("built the Troupe and pause images")
-    const boot = (host: NodeHost) => processes.start(nodeProgram(layout, host, programs, images))
+    const boot = (host: NodeHost) => processes.start(defineNodeProgram(layout, host, programs, images))
     layout.nodes.forEach(boot)
 
-    const kubeconfig = kubeconfigPath(layout)
-    const admin = administrator(kubeconfig)
+    const kubeconfig = getKubeconfigPath(layout)
+    const admin = createAdminClient(kubeconfig)
     await unless(until("the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"])), 500))
     onProgress("the API server answers")
     controlPlane.startControllers()
@@ -117,10 +117,10 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
       layout,
       kubeconfig,
       processes,
-      macs: await nodeMacs(layout),
+      macs: await readNodeMacs(layout),
       ...admin,
       async inNode(host, command, args) {
-        const first = firstProcess(processes.pid(host))
+        const first = findInitProcess(processes.pid(host))
         if (first === undefined) return { code: 127, out: "", error: `${host} is not running` }
         return run("nsenter", ["--target", String(first), "--all", "--", command, ...args], { timeoutMs: 60_000 })
       },

@@ -1,18 +1,18 @@
 import path from "node:path"
 import { Command } from "commander"
 import { UserError } from "../common/user-error.ts"
-import { arpAnswerer } from "../lab/actions.ts"
+import { waitForArpReply } from "../lab/actions.ts"
 import { runUnattended } from "../lab/command.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
 import { systemNamespace } from "../lab/objects.ts"
 import { unlessStopped } from "../lab/wait.ts"
 import { parseKeys } from "../ui/terminal/terminal.ts"
-import { program } from "./programs/build.ts"
+import { getProgramPath } from "./programs/build.ts"
 import { type DevCluster, startCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
-import { clusterMissing } from "./needs.ts"
+import { findMissingRequirements } from "./needs.ts"
 import { stackedPackages } from "./stacked.ts"
-import { addService, application, configure, installTroupe, speakers } from "./troupe.ts"
+import { addClusterService, buildDemoDeployment, configureCluster, installTroupe, speakerDaemonSet } from "./troupe.ts"
 
 interface Options {
   readonly name: string
@@ -32,7 +32,7 @@ async function clusterCommand({ name, nodes, stacked = false, script, troupe }: 
     throw new UserError(`Unknown script "${script}". Available: demo.`)
   }
   if (script !== undefined && !troupe) throw new UserError("--script cannot be used with --no-troupe")
-  const missing = await clusterMissing(stacked ? stackedPackages : {})
+  const missing = await findMissingRequirements(stacked ? stackedPackages : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
   const stopped = new AbortController()
@@ -69,8 +69,8 @@ async function clusterCommand({ name, nodes, stacked = false, script, troupe }: 
 async function provision(cluster: DevCluster, report: (line: string) => void): Promise<void> {
   await installTroupe(cluster)
   report("Troupe is installed: a controller, and a speaker on each node")
-  await cluster.apply([application(cluster.layout.nodes.length)])
-  await configure(cluster)
+  await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
+  await configureCluster(cluster)
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 60_000 })
   report("created the pools, the BGP peer, and a web server on each node")
 }
@@ -86,14 +86,14 @@ async function runInteractively(
   if (troupe) {
     const web = await unlessStopped(
       stopped.signal,
-      provision(cluster, report).then(() => addService(cluster, "web")),
+      provision(cluster, report).then(() => addClusterService(cluster, "web")),
     )
     console.log(hints(cluster, web))
     if (process.stdin.isTTY) {
       listenToKeys({ o: () => powerOff(cluster, web.ipv4), ...boots }, report, () => stopped.abort())
     }
   } else {
-    await cluster.apply([application(cluster.layout.nodes.length)])
+    await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
     console.log(await hintsToInstall(cluster))
     if (process.stdin.isTTY) listenToKeys(boots, report, () => stopped.abort())
   }
@@ -126,9 +126,9 @@ function listenToKeys(keys: Keys, report: (line: string) => void, quit: () => vo
 }
 
 async function powerOff(cluster: DevCluster, ip: string): Promise<string> {
-  const leader = await arpAnswerer(cluster, ip)
+  const leader = await waitForArpReply(cluster, ip)
   await cluster.powerOff(leader)
-  const next = await arpAnswerer(cluster, ip, { not: leader })
+  const next = await waitForArpReply(cluster, ip, { not: leader })
   return `${leader} is powered off; ${next} now announces ${ip}`
 }
 
@@ -144,7 +144,7 @@ function hints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: { ipv4: strin
 export KUBECONFIG=${kubeconfig}
 
 look around     kubectl get nodes,pods,services -A -o wide
-ask a speaker   kubectl -n ${systemNamespace} exec ${speakers} -- /troupe status
+ask a speaker   kubectl -n ${systemNamespace} exec ${speakerDaemonSet} -- /troupe status
 be the client   ${client} curl http://${ipv4}/
                 ${client} curl -g http://[${ipv6}]/
 ask the router  birdc -s ${layout.directory}/bird.ctl show route
@@ -159,7 +159,7 @@ keys  o  power off the node that announces ${ipv4}
 async function hintsToInstall({ layout, kubeconfig }: DevCluster): Promise<string> {
   return `
 export KUBECONFIG=${kubeconfig}
-export PATH=$PATH:${path.dirname(await program("helm"))}
+export PATH=$PATH:${path.dirname(await getProgramPath("helm"))}
 
 install Troupe  helm install metallb deploy/chart --namespace ${systemNamespace} --create-namespace --wait
 for your pool   ${layout.subnets.layer2} and ${layout.subnets.layer2v6} are free

@@ -1,12 +1,12 @@
 import fs from "node:fs"
 import path from "node:path"
-import { type Host, kubeconfigPath } from "../lab/layout.ts"
+import { type Host, getKubeconfigPath } from "../lab/layout.ts"
 import type { ProcessTable, Program } from "../lab/processes.ts"
-import { adminUser, serverArguments, writeCredentials, writeKubeconfig } from "./programs/api-server.ts"
-import { program } from "./programs/build.ts"
+import { adminUser, buildServerArguments, writeCredentials, writeKubeconfig } from "./programs/api-server.ts"
+import { getProgramPath } from "./programs/build.ts"
 import type { ClusterLayout, NodeHost } from "./layout.ts"
 import { withParentDeathSignal } from "./process.ts"
-import { apiPort, etcdMemberArguments, routeApi, writeSharedCertificate } from "./stacked.ts"
+import { apiPort, buildEtcdArguments, routeApi, writeSharedCertificate } from "./stacked.ts"
 
 const proxyUser = "system:kube-proxy"
 const managerUser = "system:kube-controller-manager"
@@ -49,7 +49,7 @@ export async function startControlPlane(
     return `--kubeconfig=${file}`
   }
   // The certificate that the API server makes for itself names `localhost`, and not 127.0.0.1.
-  kubeconfig(kubeconfigPath(cluster), adminUser.name, `https://localhost:${localPort}`)
+  kubeconfig(getKubeconfigPath(cluster), adminUser.name, `https://localhost:${localPort}`)
 
   if (isStacked) {
     await writeSharedCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
@@ -57,7 +57,7 @@ export async function startControlPlane(
       await routeApi(cluster, host, hosts[i % hosts.length] ?? host)
   }
 
-  const binaries = path.dirname(await program("kube-apiserver"))
+  const binaries = path.dirname(await getProgramPath("kube-apiserver"))
   const programOn = (host: Host, name: string, args: readonly string[]): Program => {
     // API servers name their Leases after the host, so each needs its own host name.
     const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]
@@ -72,7 +72,7 @@ export async function startControlPlane(
     programOn(host, "etcd", [
       `--data-dir=${directory}/etcd-${host.name}`,
       "--unsafe-no-fsync",
-      ...(isStacked ? etcdMemberArguments(host, hosts) : []),
+      ...(isStacked ? buildEtcdArguments(host, hosts) : []),
     ]),
     programOn(host, "kube-apiserver", [
       "--etcd-servers=http://127.0.0.1:2379",
@@ -85,7 +85,7 @@ export async function startControlPlane(
       "--enable-aggregator-routing",
       // There is no DNS for the names of nodes: `kubectl logs` and `exec` need their addresses.
       "--kubelet-preferred-address-types=InternalIP",
-      ...serverArguments(directory),
+      ...buildServerArguments(directory),
     ]),
   ]
   const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]

@@ -4,8 +4,8 @@ import { type StepRunner, createStepRunner } from "../lab/demo.ts"
 import { curl } from "../lab/client.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
-import { type SteadyClient, steadyClient } from "./steady-client.ts"
-import { addService, restartSpeakers } from "./troupe.ts"
+import { type SteadyClient, startSteadyClient } from "./steady-client.ts"
+import { addClusterService, restartSpeakers } from "./troupe.ts"
 
 /**
  * Runs the demo scenario: dual-stack Services by layer 2 and BGP, a rolling restart without failed requests, and a
@@ -18,7 +18,7 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
   const service = async (name: string, pool?: string) => {
     let found = { ipv4: "", ipv6: "" }
     await step(`Service ${name} gets addresses${pool === undefined ? "" : " for BGP"}`, async () => {
-      found = await addService(cluster, name, pool)
+      found = await addClusterService(cluster, name, pool)
       return `${found.ipv4}, ${found.ipv6}`
     })
     return found
@@ -30,8 +30,8 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
   const shop = await service("shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
     const prefix = `${ip}/${ip.includes(":") ? 128 : 32}`
-    await step(`the router has ${prefix} from`, () => actions.routedVia(cluster, prefix, nodes))
-    await step(`curl ${ip} from the client, by the router's routes`, () => actions.answered(cluster, ip))
+    await step(`the router has ${prefix} from`, () => actions.waitForRoute(cluster, prefix, nodes))
+    await step(`curl ${ip} from the client, by the router's routes`, () => actions.waitForHttpResponse(cluster, ip))
   }
   await rollingRestart(cluster, step, [web.ipv4, web.ipv6, shop.ipv4])
   await powerCut(cluster, step, web.ipv4)
@@ -52,7 +52,7 @@ export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<str
 }
 
 async function rollingRestart(cluster: DevCluster, step: StepRunner, ips: readonly string[]): Promise<void> {
-  const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
+  const clients = ips.map((ip) => startSteadyClient(cluster.layout.client.namespace, ip))
   try {
     await step("requests during a rolling restart of the speakers", async () => {
       await restartSpeakers(cluster)
@@ -71,10 +71,10 @@ function assertNoFailures(client: SteadyClient): string {
 }
 
 async function powerCut(cluster: DevCluster, step: StepRunner, ip: string): Promise<void> {
-  const leader = await step(`ARP responder for ${ip}`, () => actions.arpAnswerer(cluster, ip))
+  const leader = await step(`ARP responder for ${ip}`, () => actions.waitForArpReply(cluster, ip))
   await step(`power off ${leader}`, async () => {
     await cluster.powerOff(leader)
     return "done"
   })
-  await step(`ARP for ${ip} is answered by`, () => actions.arpAnswerer(cluster, ip, { not: leader }))
+  await step(`ARP for ${ip} is answered by`, () => actions.waitForArpReply(cluster, ip, { not: leader }))
 }

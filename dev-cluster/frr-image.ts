@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
-import { layerTar } from "../deploy/image/layer.ts"
+import { buildLayerTar } from "../deploy/image/layer.ts"
 import { type PlatformImage, writeArchive } from "../deploy/image/oci.ts"
 
 /** The image name that the chart uses. */
@@ -30,7 +30,7 @@ export async function writeFrrImage(file: string, platform: PlatformImage["platf
   })
   const script = (path: string, text: string) => ({ path, executable: true, content: Buffer.from(text) })
   const shell = (path: string) => ({ path, executable: true, content: fs.readFileSync(`/${path}`) })
-  const start = await layerTar([
+  const start = await buildLayerTar([
     shell("bin/sh"),
     shell("bin/bash"),
     script("sbin/tini", '#!/bin/sh\nshift\nexec "$@"\n'),

@@ -1,8 +1,8 @@
 import fs from "node:fs"
 import { buildImage, platforms } from "../deploy/image/image.ts"
-import { layerTar } from "../deploy/image/layer.ts"
+import { buildLayerTar } from "../deploy/image/layer.ts"
 import { writeArchive } from "../deploy/image/oci.ts"
-import { program } from "./programs/build.ts"
+import { getProgramPath } from "./programs/build.ts"
 import { writeFrrImage } from "./frr-image.ts"
 
 /**
@@ -16,11 +16,11 @@ export async function writeImages(directory: string, { frr }: { readonly frr: bo
   if (platform === undefined) throw new Error(`there is no image for ${architecture}`)
   await buildImage(`${directory}/troupe.tar`, [platform])
   if (frr) await writeFrrImage(`${directory}/frr.tar`, platform)
-  const pause = { path: "pause", content: fs.readFileSync(await program("pause")), executable: true }
+  const pause = { path: "pause", content: fs.readFileSync(await getProgramPath("pause")), executable: true }
   await writeArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
     {
       platform,
-      layers: [{ description: "pause", tar: await layerTar([pause]) }],
+      layers: [{ description: "pause", tar: await buildLayerTar([pause]) }],
       entrypoint: ["/pause"],
       environment: [],
     },

@@ -1,7 +1,7 @@
-import { type Host, hostsOf, type Layout, layout } from "../lab/layout.ts"
+import { type Host, listLabHosts, type LabLayout, createLabLayout } from "../lab/layout.ts"
 
 /** The lab's layout, plus a control-plane host and Pod CIDRs for each node. */
-export interface ClusterLayout extends Layout {
+export interface ClusterLayout extends LabLayout {
   readonly controlPlane: Host
   readonly nodes: readonly NodeHost[]
 }
@@ -10,8 +10,8 @@ export interface NodeHost extends Host {
   readonly podCidrs: { readonly ipv4: string; readonly ipv6: string }
 }
 
-export function clusterLayout(name: string, nodes: number): ClusterLayout {
-  const lab = layout(name, nodes)
+export function createClusterLayout(name: string, nodes: number): ClusterLayout {
+  const lab = createLabLayout(name, nodes)
   return {
     ...lab,
     controlPlane: {
@@ -27,4 +27,7 @@ export function clusterLayout(name: string, nodes: number): ClusterLayout {
   }
 }
 
-export const clusterHosts = (cluster: ClusterLayout): readonly Host[] => [...hostsOf(cluster), cluster.controlPlane]
+export const listClusterHosts = (cluster: ClusterLayout): readonly Host[] => [
+  ...listLabHosts(cluster),
+  cluster.controlPlane,
+]

@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import { installed } from "../lab/run.ts"
+import { isInstalled } from "../lab/run.ts"
 import { programsMissing } from "./programs/build.ts"
 
 /** The Debian package of each required program or file. */
@@ -20,12 +20,14 @@ const packages = {
  * Returns the unmet prerequisite, such as "needs root", or undefined. `more` maps further programs to their Debian
  * packages.
  */
-export async function clusterMissing(more: Readonly<Record<string, string>> = {}): Promise<string | undefined> {
+export async function findMissingRequirements(
+  more: Readonly<Record<string, string>> = {},
+): Promise<string | undefined> {
   if (process.platform !== "linux") return "needs Linux"
   if (process.getuid?.() !== 0) return "needs root"
   const missing: string[] = []
   for (const [requirement, inPackage] of Object.entries({ ...packages, ...more })) {
-    const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await installed(requirement)
+    const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await isInstalled(requirement)
     if (!exists) missing.push(inPackage)
   }
   if (missing.length > 0) return `needs the Debian packages ${missing.join(" ")}`

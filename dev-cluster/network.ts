@@ -1,13 +1,13 @@
-import { connectHosts, sysctl } from "../lab/network.ts"
-import { ipBatch } from "../lab/run.ts"
-import { type ClusterLayout, clusterHosts } from "./layout.ts"
+import { connectHosts, setSysctls } from "../lab/network.ts"
+import { runIpBatch } from "../lab/run.ts"
+import { type ClusterLayout, listClusterHosts } from "./layout.ts"
 
 /** Builds the lab's network, and adds routes to each node's Pod CIDRs as a CNI plugin would. */
 export async function buildClusterNetwork(cluster: ClusterLayout): Promise<void> {
-  await connectHosts(cluster, clusterHosts(cluster))
+  await connectHosts(cluster, listClusterHosts(cluster))
   for (const host of [cluster.controlPlane, ...cluster.nodes]) {
     const others = cluster.nodes.filter((node) => node !== host)
-    await ipBatch(host.namespace, [
+    await runIpBatch(host.namespace, [
       // The route lookup precedes kube-proxy's DNAT, so ClusterIPs need a default route.
       `route add default via ${cluster.router.address}`,
       `route add default via ${cluster.router.address6}`,
@@ -16,6 +16,6 @@ export async function buildClusterNetwork(cluster: ClusterLayout): Promise<void>
         `route add ${podCidrs.ipv6} via ${address6}`,
       ]),
     ])
-    await sysctl(host, { "net.ipv4.ip_forward": 1, "net.ipv6.conf.all.forwarding": 1 })
+    await setSysctls(host, { "net.ipv4.ip_forward": 1, "net.ipv6.conf.all.forwarding": 1 })
   }
 }

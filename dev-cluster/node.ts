@@ -8,13 +8,13 @@ import { withParentDeathSignal } from "./process.ts"
 const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 
 /** Returns the name of a node's cgroup. */
-export const cgroup = (cluster: ClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
+export const getCgroupPath = (cluster: ClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
 /**
  * Writes a node's CNI configuration, and returns the program that runs the node. Killing it kills all processes of the
  * node.
  */
-export function nodeProgram(cluster: ClusterLayout, host: NodeHost, programs: string, images: string): Program {
+export function defineNodeProgram(cluster: ClusterLayout, host: NodeHost, programs: string, images: string): Program {
   const directory = `${cluster.directory}/${host.name}`
   fs.mkdirSync(`${directory}/cni`, { recursive: true })
   fs.writeFileSync(`${directory}/cni/bridge.conflist`, JSON.stringify(podNetwork(host), null, 2))
@@ -22,7 +22,7 @@ export function nodeProgram(cluster: ClusterLayout, host: NodeHost, programs: st
     NAME: host.name,
     ADDRESSES: `${host.address},${host.address6}`,
     NAMESPACE: host.namespace,
-    CGROUP: cgroup(cluster, host.name),
+    CGROUP: getCgroupPath(cluster, host.name),
     DIRECTORY: cluster.directory,
     PROGRAMS: programs,
     IMAGES: images,
@@ -53,7 +53,7 @@ const podNetwork = ({ podCidrs }: NodeHost) => ({
 })
 
 /** Returns the PID of the node's init process, or undefined while the node is down. */
-export function firstProcess(pid: number | undefined): number | undefined {
+export function findInitProcess(pid: number | undefined): number | undefined {
   try {
     const children = fs.readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim()
     return children === "" ? undefined : Number(children.split(" ")[0])
@@ -64,7 +64,7 @@ export function firstProcess(pid: number | undefined): number | undefined {
 
 /** Removes the cgroups of all nodes, also of a cluster that was killed. They must be empty of processes. */
 export function removeCgroups(cluster: ClusterLayout): void {
-  const ours = cgroup(cluster, "node-")
+  const ours = getCgroupPath(cluster, "node-")
   const search = (directory: string, inside: boolean): void => {
     for (const entry of fs.readdirSync(directory, { withFileTypes: true })) {
       if (entry.isDirectory()) search(path.join(directory, entry.name), inside || entry.name.startsWith(ours))

@@ -8,7 +8,7 @@ export const withParentDeathSignal = (command: string, args: readonly string[]):
 })
 
 /** Forks a module in a network namespace, with an IPC channel. */
-export const forkIn = (namespace: string, module: string, args: readonly string[] = []): ChildProcess =>
+export const forkInNamespace = (namespace: string, module: string, args: readonly string[] = []): ChildProcess =>
   fork(module, [...args], {
     execPath: "ip",
     execArgv: ["netns", "exec", namespace, process.execPath],

@@ -1,7 +1,7 @@
 import { connect, createServer, type Server } from "node:net"
 import { pipeline } from "node:stream"
 import { fileURLToPath } from "node:url"
-import { forkIn, killAndWait } from "./process.ts"
+import { forkInNamespace, killAndWait } from "./process.ts"
 
 /**
  * A TCP proxy from the machine's loopback into a network namespace. The listening socket is opened outside, and passed
@@ -23,7 +23,7 @@ export async function startNamespaceProxy(namespace: string): Promise<NamespaceP
   })
   const address = server.address()
   const port = typeof address === "object" && address !== null ? address.port : 0
-  const child = forkIn(namespace, fileURLToPath(import.meta.url))
+  const child = forkInNamespace(namespace, fileURLToPath(import.meta.url))
   return {
     port,
     open(to) {

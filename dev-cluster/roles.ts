@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { parseAllDocuments } from "yaml"
-import { type JsonObject, listOf, objectAt, textOf, textsOf } from "../kubernetes/client/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../kubernetes/client/json.ts"
 
 /** A rule of `deploy/rbac.yaml` with its subjects and scope. */
 export interface GrantedRule {
@@ -30,32 +30,32 @@ const file = new URL("../deploy/rbac.yaml", import.meta.url)
  * Returns all rules that `deploy/rbac.yaml` grants.
  * @throws {Error} if a binding names an unknown role.
  */
-export function grantedRules(): readonly GrantedRule[] {
-  const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => objectAt(document.toJS()))
-  const key = (kind: unknown, name: unknown, namespace: string) => `${textOf(kind)} ${textOf(name)} ${namespace}`
+export function readGrantedRules(): readonly GrantedRule[] {
+  const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => getObjectAt(document.toJS()))
+  const key = (kind: unknown, name: unknown, namespace: string) => `${asString(kind)} ${asString(name)} ${namespace}`
   const roles = new Map(objects.map((object) => [key(object["kind"], nameOf(object), namespaceOf(object)), object]))
   return objects
     .filter(({ kind }) => kind === "ClusterRoleBinding" || kind === "RoleBinding")
     .flatMap((binding) => {
-      const { kind, name } = objectAt(binding, "roleRef")
+      const { kind, name } = getObjectAt(binding, "roleRef")
       const role = roles.get(key(kind, name, kind === "Role" ? namespaceOf(binding) : ""))
       if (role === undefined) throw new Error(`${nameOf(binding)} binds a role that is not in the file`)
-      return listOf(role["rules"]).map((rule) => ({
+      return asArray(role["rules"]).map((rule) => ({
         role: nameOf(role),
-        accounts: listOf(binding["subjects"]).map((subject) => textOf(objectAt(subject)["name"])),
+        accounts: asArray(binding["subjects"]).map((subject) => asString(getObjectAt(subject)["name"])),
         namespace: namespaceOf(binding) || undefined,
-        rule: objectAt(rule),
+        rule: getObjectAt(rule),
       }))
     })
 }
 
-const nameOf = (object: JsonObject): string => textOf(objectAt(object, "metadata")["name"])
-const namespaceOf = (object: JsonObject): string => textOf(objectAt(object, "metadata")["namespace"])
+const nameOf = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["name"])
+const namespaceOf = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["namespace"])
 
 /** Returns true if the rule authorizes the call. */
 export function allows({ accounts, namespace, rule }: GrantedRule, call: ApiCall): boolean {
-  const names = textsOf(rule["resourceNames"])
-  const has = (field: string, wanted: string) => textsOf(rule[field]).some((one) => one === "*" || one === wanted)
+  const names = asStringArray(rule["resourceNames"])
+  const has = (field: string, wanted: string) => asStringArray(rule[field]).some((one) => one === "*" || one === wanted)
   return (
     accounts.includes(call.account) &&
     (namespace === undefined || namespace === call.namespace) &&

@@ -14,7 +14,7 @@ export const stackedPackages = { conntrack: "conntrack", openssl: "openssl" }
  * Runs a shell script in a host's network namespace, and returns its output.
  * @throws {UserError} if the script's last command fails.
  */
-export async function shellOn({ name, namespace }: Host, script: string): Promise<string> {
+export async function runShellOnHost({ name, namespace }: Host, script: string): Promise<string> {
   // npm puts another program named nft first on the PATH.
   const args = ["netns", "exec", namespace, "sh", "-c", `PATH=/usr/sbin:$PATH; ${script}`]
   const { code, out, error } = await run("ip", args, { timeoutMs: 30_000 })
@@ -26,19 +26,19 @@ export async function shellOn({ name, namespace }: Host, script: string): Promis
 export async function routeApi({ controlPlane }: ClusterLayout, client: Host, server: Host): Promise<void> {
   const rule = `ip daddr ${controlPlane.address} tcp dport ${apiPort} dnat to ${server.address}`
   const table = `table ip balancer { chain out { type nat hook output priority -110; ${rule}; }; }`
-  await shellOn(client, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
+  await runShellOnHost(client, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
 }
 
 /** Clears sockets, conntrack entries and kube-proxy's rules, which outlive a node's processes but not a real reboot. */
 export async function resetNetworkState(host: Host): Promise<void> {
-  await shellOn(
+  await runShellOnHost(
     host,
     "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; conntrack --flush",
   )
 }
 
 /** Returns the flags that make the etcd on `host` a member of one cluster, with default timers. */
-export function etcdMemberArguments(host: Host, members: readonly Host[]): readonly string[] {
+export function buildEtcdArguments(host: Host, members: readonly Host[]): readonly string[] {
   const peerUrl = ({ address }: Host) => `http://${address}:2380`
   return [
     `--name=${host.name}`,

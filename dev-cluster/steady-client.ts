@@ -3,7 +3,7 @@ import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { forkIn, killAndWait } from "./process.ts"
+import { forkInNamespace, killAndWait } from "./process.ts"
 
 /** One request: when it was sent, and how it ended. */
 export interface RequestResult {
@@ -37,9 +37,9 @@ const timeoutMs = 2_000
 const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
 
 /** Starts a client in a network namespace that sends ten HTTP requests a second, each on a new connection. */
-export function steadyClient(namespace: string, ip: string): SteadyClient {
+export function startSteadyClient(namespace: string, ip: string): SteadyClient {
   const results: RequestResult[] = []
-  const child = forkIn(namespace, fileURLToPath(import.meta.url), [ip])
+  const child = forkInNamespace(namespace, fileURLToPath(import.meta.url), [ip])
   child.on("message", ({ ms, ...result }: Omit<RequestResult, "atMs"> & { ms: number }) => {
     results.push({ atMs: performance.now() - ms, ...result })
   })

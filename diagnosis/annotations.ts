@@ -1,14 +1,14 @@
-import { quoted } from "../common/plain-text.ts"
+import { quoteText } from "../common/plain-text.ts"
 import type { ServiceFacts } from "../config/facts.ts"
-import { deprecatedPrefix } from "../decisions/allocation/request.ts"
+import { deprecatedAnnotationPrefix } from "../decisions/allocation/request.ts"
 
 const names = ["loadBalancerIPs", "address-pool", "allow-shared-ip", "ip-allocated-from-pool"]
 const supported = new Set(
-  ["metallb.io", deprecatedPrefix].flatMap((prefix) => names.map((name) => `${prefix}/${name}`)),
+  ["metallb.io", deprecatedAnnotationPrefix].flatMap((prefix) => names.map((name) => `${prefix}/${name}`)),
 )
 
 /** Warns of annotations that are meant for the load balancer and have no effect, and of annotations that were set as labels. */
-export function annotationWarnings({ annotations, labels }: ServiceFacts): readonly string[] {
+export function findAnnotationWarnings({ annotations, labels }: ServiceFacts): readonly string[] {
   const misspelt = Object.keys(annotations).filter(
     (key) => !supported.has(key) && (names.includes(key) || similarity(key.split(/[./]/)[0] ?? "", "metallb") > 0.6),
   )
@@ -16,8 +16,8 @@ export function annotationWarnings({ annotations, labels }: ServiceFacts): reado
   return [
     ...misspelt
       .slice(0, 5)
-      .map((key) => `the annotation ${quoted(key)} is unknown and has no effect${suggestionFor(key)}`),
-    ...misplaced.map((key) => `the label ${quoted(key)} has no effect. It must be an annotation`),
+      .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestionFor(key)}`),
+    ...misplaced.map((key) => `the label ${quoteText(key)} has no effect. It must be an annotation`),
   ]
 }
 

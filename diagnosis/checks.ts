@@ -31,21 +31,21 @@ export function isInapplicable(input: DiagnosisInput, node: string, probeName: P
 }
 
 /** Builds a check that passed. `message` states the observation. */
-export const passed = (subject: CheckSubject, message: string): ServiceCheck => ({
+export const passedCheck = (subject: CheckSubject, message: string): ServiceCheck => ({
   ...subject,
   result: "passed",
   message,
 })
 
 /** Builds a check that could not be completed. `message` states why. */
-export const unknown = (subject: CheckSubject, message: string): ServiceCheck => ({
+export const unknownCheck = (subject: CheckSubject, message: string): ServiceCheck => ({
   ...subject,
   result: "unknown",
   message,
 })
 
 /** Builds a check that failed, with the finding that explains it. */
-export const failed = (subject: CheckSubject, finding: Finding): ServiceCheck => ({
+export const failedCheck = (subject: CheckSubject, finding: Finding): ServiceCheck => ({
   ...subject,
   result: "failed",
   message: finding.measured,
@@ -53,13 +53,13 @@ export const failed = (subject: CheckSubject, finding: Finding): ServiceCheck =>
 })
 
 /** Builds a check that no probe from inside the cluster can decide. `description` is a noun phrase for the summary line. */
-export const untestable = (subject: CheckSubject, description: string, message: string): ServiceCheck => ({
-  ...unknown(subject, message),
+export const untestableCheck = (subject: CheckSubject, description: string, message: string): ServiceCheck => ({
+  ...unknownCheck(subject, message),
   untestable: description,
 })
 
 /** Builds the check for a probe of `node` that has no result for the subject. */
-export function notProbed(
+export function notProbedCheck(
   input: DiagnosisInput,
   node: string,
   probeName: ProbeName,
@@ -67,5 +67,5 @@ export function notProbed(
 ): ServiceCheck {
   const answer = getProbeResult(input, node, probeName)
   const reason = "observation" in answer ? "the result is incomplete" : answer.error.reasons
-  return unknown(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
+  return unknownCheck(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
 }

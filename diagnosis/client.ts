@@ -4,7 +4,7 @@ import type { ObservedClient } from "./observations.ts"
 import { getObservation } from "./checks.ts"
 
 /** The client whose return path is checked. */
-export interface Client {
+export interface DiagnosedClient {
   readonly address: string
   /** Says how the client was found, in parentheses. Empty if the user named it. */
   readonly origin: string
@@ -14,16 +14,16 @@ export interface Client {
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
-export const recentClients = (input: DiagnosisInput): readonly ObservedClient[] =>
+export const listRecentClients = (input: DiagnosisInput): readonly ObservedClient[] =>
   (getObservation(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
     ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
   )
 
 /** Returns the client that the user named, or else the last IPv4 host that resolved the address and is not a router. */
-export function clientOf(input: DiagnosisInput): Client | undefined {
+export function selectClient(input: DiagnosisInput): DiagnosedClient | undefined {
   if (input.client !== undefined) return { address: input.client, origin: "" }
   const arriving = getObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
-  const last = recentClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
+  const last = listRecentClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   return last && { address: last.client, origin: ` (it sent an ARP request ${formatElapsed(last.lastAgoMs)} ago)` }
 }

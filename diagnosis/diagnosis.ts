@@ -1,14 +1,14 @@
 import type { ServiceKey } from "../config/facts.ts"
-import type { Check, CheckResult, Summary } from "./summary.ts"
+import type { Check, CheckResult, CheckSummary } from "./summary.ts"
 
 /** The verdict on one Service. This is the JSON output of `troupe diagnose`. */
 export interface Diagnosis {
   readonly service: ServiceKey
-  readonly state: Summary["state"] | "unmanaged"
+  readonly state: CheckSummary["state"] | "unmanaged"
   /** The summary line. */
   readonly line: string
   /** Set if the state is `broken`, like `reason` and `certainty`. */
-  readonly cause?: Cause
+  readonly cause?: DiagnosisCause
   /** The cause as one clause. Services with the same reason are reported together. */
   readonly reason?: string
   /** `probable` means that another cause would give the same observations. */
@@ -66,7 +66,7 @@ export interface ServiceCheck extends Check, CheckSubject {
 export interface Finding
   extends Pick<Diagnosis, "certainty" | "fix">,
     Partial<Pick<Diagnosis, "evidence" | "candidates" | "commands">> {
-  readonly cause: Cause
+  readonly cause: DiagnosisCause
   /** The effect on clients, to follow the name of the Service: `does not answer at 192.0.2.200`. */
   readonly effect: string
   /** The cause as one clause. It states only what the evidence shows, or says "probably". */
@@ -76,10 +76,10 @@ export interface Finding
 }
 
 /** A stable identifier for scripts and alerts. `docs/diagnose.md` lists all of them. */
-export type Cause = (typeof causes)[number]
+export type DiagnosisCause = (typeof diagnosisCauses)[number]
 
 /** All cause identifiers, grouped by step. */
-export const causes = [
+export const diagnosisCauses = [
   // address
   "no-pools",
   "pools-invalid",

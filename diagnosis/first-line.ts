@@ -7,26 +7,26 @@ export interface FailureSummary {
 }
 
 /** Describes lost ARP or NDP replies. `isCertain` means that the announcing node has confirmed sending them. */
-export const repliesLost = (address: string, leader: string, isCertain: boolean): FailureSummary => ({
+export const summarizeLostReplies = (address: string, leader: string, isCertain: boolean): FailureSummary => ({
   effect: `does not answer at ${address}`,
-  reasons: `the ${protocolOf(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
+  reasons: `the ${getNeighborProtocol(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
 })
 
 /** Describes ARP or NDP requests that do not reach the announcing node. */
-export const requestsLost = (address: string, leader: string): FailureSummary => ({
+export const summarizeLostRequests = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
-  reasons: `the ${protocolOf(address)} requests to ${leader} are lost on the way`,
+  reasons: `the ${getNeighborProtocol(address)} requests to ${leader} are lost on the way`,
 })
 
 /** Describes an announcing node that receives requests and sends no replies. */
-export const notAnswering = (address: string, leader: string): FailureSummary => ({
+export const summarizeSilentLeader = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
-  reasons: `${leader} gets the ${protocolOf(address)} requests and does not answer them`,
+  reasons: `${leader} gets the ${getNeighborProtocol(address)} requests and does not answer them`,
 })
 
 /** Returns the protocol that resolves the address: ARP for IPv4, NDP for IPv6. */
-export const protocolOf = (address: string): "ARP" | "NDP" => (address.includes(":") ? "NDP" : "ARP")
+export const getNeighborProtocol = (address: string): "ARP" | "NDP" => (address.includes(":") ? "NDP" : "ARP")
 
 /** Formats the summary line of a broken Service. */
-export const firstLine = (service: string, { effect, reasons }: FailureSummary): string =>
+export const formatSummaryLine = (service: string, { effect, reasons }: FailureSummary): string =>
   `${service} ${effect}: ${reasons}`

@@ -1,12 +1,12 @@
 import { formatElapsed } from "../common/elapsed.ts"
-import { quoted } from "../common/plain-text.ts"
+import { quoteText } from "../common/plain-text.ts"
 import type { Finding, ServiceCheck } from "./diagnosis.ts"
 import type { Disruption, DiagnosisInput } from "./input.ts"
-import { failed } from "./checks.ts"
-import { addressesOf, list, plural } from "./words.ts"
+import { failedCheck } from "./checks.ts"
+import { listServiceAddresses, formatList, pluralize } from "./words.ts"
 
 /** How far back disruptions count. */
-export const recentMs = 5 * 60_000
+export const flappingWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal fail-over or rollout causes one or two. */
 const minRepeats = 3
 /** Extra time to wait for the next disruption before a series counts as ended. Competing controllers write irregularly. */
@@ -20,7 +20,7 @@ interface Series extends Disruption {
 }
 
 function seriesOf({ disruptions }: DiagnosisInput): readonly Series[] {
-  const recent = disruptions.filter(({ agoMs }) => agoMs < recentMs).toSorted((a, b) => a.agoMs - b.agoMs)
+  const recent = disruptions.filter(({ agoMs }) => agoMs < flappingWindowMs).toSorted((a, b) => a.agoMs - b.agoMs)
   return [...Map.groupBy(recent, ({ kind, by, reason }) => `${kind} ${by} ${reason}`).values()].flatMap((all) => {
     const [last, earlier] = [all[0], all[minRepeats - 1]]
     if (last === undefined) return []
@@ -31,11 +31,11 @@ function seriesOf({ disruptions }: DiagnosisInput): readonly Series[] {
 }
 
 const programOf = (manager: string): string =>
-  manager === "" ? "another program" : `another program (${quoted(manager)})`
+  manager === "" ? "another program" : `another program (${quoteText(manager)})`
 
 function describe({ kind, by, reason, count, agoMs }: Series): string {
   const when =
-    count === 1 ? `${formatElapsed(agoMs)} ago` : `${plural(count, "time")}, last ${formatElapsed(agoMs)} ago`
+    count === 1 ? `${formatElapsed(agoMs)} ago` : `${pluralize(count, "time")}, last ${formatElapsed(agoMs)} ago`
   const description = {
     overwritten: `${programOf(by)} overwrote the address`,
     withdrawn: `${by} stopped announcing the address`,
@@ -46,17 +46,18 @@ function describe({ kind, by, reason, count, agoMs }: Series): string {
 }
 
 /** Finds another controller that keeps writing `status.loadBalancer`. */
-export function statusConflict(input: DiagnosisInput): Finding | undefined {
+export function findStatusConflict(input: DiagnosisInput): Finding | undefined {
   const { service, pool } = input
   const series = seriesOf(input).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
   const manager =
-    series?.by ?? (pool === undefined && addressesOf(input).length > 0 ? service.foreignStatusWriter : undefined)
+    series?.by ??
+    (pool === undefined && listServiceAddresses(input).length > 0 ? service.foreignStatusWriter : undefined)
   if (manager === undefined) return undefined
   return {
     cause: "other-load-balancer",
     effect: "has no stable address",
     reasons: `${programOf(manager)} also writes status.loadBalancer`,
-    measured: series === undefined ? `${list(addressesOf(input))} is in no pool` : describe(series),
+    measured: series === undefined ? `${formatList(listServiceAddresses(input))} is in no pool` : describe(series),
     fix: [
       { text: "Disable the other load balancer. For k3s, start the servers with --disable=servicelb" },
       { text: "Or separate the two with spec.loadBalancerClass" },
@@ -68,16 +69,16 @@ export function statusConflict(input: DiagnosisInput): Finding | undefined {
 }
 
 /** Fails while the announcement keeps being withdrawn or moved, even if it is in place at this moment. */
-export const flappingChecks = (input: DiagnosisInput): readonly ServiceCheck[] =>
+export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
   seriesOf(input)
     .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
     .map((series) =>
-      failed(
+      failedCheck(
         { node: series.by },
         {
           cause: "announcement-flaps",
           certainty: "probable",
-          effect: `is unstable at ${list(addressesOf(input))}`,
+          effect: `is unstable at ${formatList(listServiceAddresses(input))}`,
           reasons: "the announcement is flapping",
           measured: describe(series),
           candidates: [
@@ -97,7 +98,7 @@ export const flappingChecks = (input: DiagnosisInput): readonly ServiceCheck[] =
     )
 
 /** Describes the recent disruptions that do not fail a check. A single fail-over is normal operation. */
-export const disruptionWarnings = (input: DiagnosisInput): readonly string[] =>
+export const listDisruptionWarnings = (input: DiagnosisInput): readonly string[] =>
   seriesOf(input)
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
     .slice(0, 3)

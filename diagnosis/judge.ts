@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { quoted, singleLine } from "../common/plain-text.ts"
+import { quoteText, toSingleLine } from "../common/plain-text.ts"
 import {
   type Advice,
   type Diagnosis,
@@ -9,21 +9,21 @@ import {
   type StepName,
   stepNames,
 } from "./diagnosis.ts"
-import { firstLine } from "./first-line.ts"
-import { flappingChecks } from "./flapping.ts"
+import { formatSummaryLine } from "./first-line.ts"
+import { checkFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { planProbes, type ProbePlan } from "./plan.ts"
-import { isInapplicable, getObservation, unknown } from "./checks.ts"
+import { isInapplicable, getObservation, unknownCheck } from "./checks.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
-import { checkFound, reportedBySpeakers } from "./steps/found.ts"
+import { checkResolution, checkSpeakerReports } from "./steps/found.ts"
 import { checkIngress, checkSourceRanges } from "./steps/ingress.ts"
 import { checkReturnPath } from "./steps/return-path.ts"
 import { checkRoutes } from "./steps/routes.ts"
-import { summarize, type Summary } from "./summary.ts"
-import { warningsFor } from "./warnings.ts"
-import { addressesOf, list, plural, portNames, unique, verb } from "./words.ts"
+import { summarizeChecks, type CheckSummary } from "./summary.ts"
+import { collectWarnings } from "./warnings.ts"
+import { listServiceAddresses, formatList, pluralize, formatPorts, deduplicate, conjugate } from "./words.ts"
 
 type StepCheck = ServiceCheck & { readonly step: StepName }
 
@@ -40,23 +40,26 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   })
   if (service.type !== "LoadBalancer") return unmanaged("type", service.type)
   if (allocation.kind === "other-class")
-    return unmanaged("loadBalancerClass", allocation.serviceClass === "" ? "not set" : quoted(allocation.serviceClass))
+    return unmanaged(
+      "loadBalancerClass",
+      allocation.serviceClass === "" ? "not set" : quoteText(allocation.serviceClass),
+    )
 
   const plan = planProbes(input)
-  const checks = runChecks(input, plan).map((check) => ({ ...check, message: singleLine(check.message) }))
-  const summary = summarize(checks)
+  const checks = runChecks(input, plan).map((check) => ({ ...check, message: toSingleLine(check.message) }))
+  const summary = summarizeChecks(checks)
   const common = {
     ...nothing,
     service: service.key,
     state: summary.state,
     steps: stepNames.map((step) => stepOf(step, checks)),
     checks: checks.map((check): StepCheck => omitUndefined({ ...check, finding: undefined })),
-    warnings: warningsFor(input).map(singleLine),
+    warnings: collectWarnings(input).map(toSingleLine),
   }
   const failedAt = checks.findIndex(({ result }) => result === "failed")
   const finding = checks[failedAt]?.finding
   if (finding !== undefined) {
-    const isComplete = summarize(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
+    const isComplete = summarizeChecks(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
     return { ...common, ...causeOf(service.key, finding, isComplete) }
   }
   return omitUndefined({
@@ -73,23 +76,23 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
   const hasFailed = () => checks.some(({ result }) => result === "failed")
   add("address", checkAddress(input))
   if (hasFailed()) return checks
-  add("announced", [...checkAnnounced(input, plan), ...flappingChecks(input)])
+  add("announced", [...checkAnnounced(input, plan), ...checkFlapping(input)])
   if (hasFailed()) return checks
   add("ingress", checkSourceRanges(input))
   if (input.network.kind === "skipped") {
-    add("found", reportedBySpeakers(input))
-    const skipped = unknown({}, `the network was not probed (${input.network.reasons})`)
+    add("found", checkSpeakerReports(input))
+    const skipped = unknownCheck({}, `the network was not probed (${input.network.reasons})`)
     for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
     return checks
   }
-  add("found", [...checkFound(input, plan), ...checkRoutes(input, plan)])
+  add("found", [...checkResolution(input, plan), ...checkRoutes(input, plan)])
   const isFound = !hasFailed()
   if (isFound) add("return-path", checkReturnPath(input, plan))
   add("endpoints", checkEndpoints(input, plan))
   if (isFound) add("ingress", checkIngress(input, plan))
   add(
     "announced",
-    input.missingHistories.map((name) => unknown({}, `the history of ${name} could not be read`)),
+    input.missingHistories.map((name) => unknownCheck({}, `the history of ${name} could not be read`)),
   )
   return checks
 }
@@ -105,13 +108,13 @@ function causeOf(service: string, finding: Finding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some checks did not complete, so the failure may have another cause."]
   const sanitized = ({ text, run }: Advice): Advice =>
-    omitUndefined({ text: text && singleLine(text), run: run && singleLine(run) })
+    omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
   return {
-    line: singleLine(firstLine(service, finding)),
+    line: toSingleLine(formatSummaryLine(service, finding)),
     cause,
-    reason: singleLine(finding.reasons),
+    reason: toSingleLine(finding.reasons),
     certainty: isComplete ? certainty : "probable",
-    evidence: [...evidence, ...caveat].map(singleLine),
+    evidence: [...evidence, ...caveat].map(toSingleLine),
     candidates: candidates.map(sanitized),
     fix: fix.map(sanitized),
     commands: commands.map(sanitized),
@@ -123,8 +126,9 @@ const maxMessages = 4
 function stepOf(step: StepName, all: readonly StepCheck[]): DiagnosisStep {
   const checks = all.filter((check) => check.step === step)
   if (checks.length === 0) return { step, result: "unknown", text: "skipped: an earlier check failed" }
-  const { state, failed, unknown } = summarize(checks)
-  const messages = [failed, unknown].find((some) => some.length > 0) ?? unique(checks.map(({ message }) => message))
+  const { state, failed, unknown } = summarizeChecks(checks)
+  const messages =
+    [failed, unknown].find((some) => some.length > 0) ?? deduplicate(checks.map(({ message }) => message))
   const more = messages.length > maxMessages ? [`${messages.length - maxMessages} more`] : []
   const result = checks.every((check) => check.result === "not-applicable")
     ? "not-applicable"
@@ -136,19 +140,20 @@ function summaryLine(
   input: DiagnosisInput,
   { announcers }: ProbePlan,
   checks: readonly StepCheck[],
-  summary: Summary,
+  summary: CheckSummary,
   warnings: number,
 ): string {
   const { key, ports } = input.service
-  if (summary.state !== "works") return `${key} was not fully tested: ${list(summary.unknown, 2)}`
-  const announces = `${list(announcers)} ${verb(announcers, "announces", "announce")} ${list(addressesOf(input))}`
+  if (summary.state !== "works") return `${key} was not fully tested: ${formatList(summary.unknown, 2)}`
+  const announces = `${formatList(announcers)} ${conjugate(announcers, "announces", "announce")} ${formatList(listServiceAddresses(input))}`
   const open = ports.filter(({ protocol, port }) =>
     checks.some(
       (one) => one.step === "ingress" && one.result === "passed" && one.protocol === protocol && one.port === port,
     ),
   )
-  const accepts = open.length === 0 ? "" : `, and ${portNames(open)} ${verb(open, "accepts", "accept")} connections`
+  const accepts =
+    open.length === 0 ? "" : `, and ${formatPorts(open)} ${conjugate(open, "accepts", "accept")} connections`
   const verdict = open.length === 0 ? "passed all possible checks" : "works"
-  const warned = warnings === 0 ? "" : ` now, with ${plural(warnings, "warning")}`
+  const warned = warnings === 0 ? "" : ` now, with ${pluralize(warnings, "warning")}`
   return `${key} ${verdict}${warned}: ${announces}${accepts}. Cannot be tested from here: ${summary.untestable.join("; ")}.`
 }

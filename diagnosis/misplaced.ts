@@ -2,7 +2,7 @@ import type { Finding } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 
 /** Finds a missing resource in another namespace. Without a `name`, any resource of these kinds is a probable match. */
-export function misplacedResource(
+export function findMisplacedResource(
   { misplaced, installNamespace }: DiagnosisInput,
   kinds: readonly string[],
   name?: string,

@@ -1,7 +1,7 @@
 import type { DiagnosisInput } from "./input.ts"
 import type { ProbeName } from "./observations.ts"
-import { candidatesOf } from "./steps/unannounced/reasons.ts"
-import { unique } from "./words.ts"
+import { listCandidates } from "./steps/unannounced/reasons.ts"
+import { deduplicate } from "./words.ts"
 
 /** The probes that a complete diagnosis of one Service needs. The command runs them, and the checks expect their results. */
 export interface ProbePlan {
@@ -27,11 +27,11 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
   const speakers = input.speakers.filter((node) => !silentSpeakers.has(node))
   const probeNames = new Map<string, readonly ProbeName[]>()
   const add = (node: string, ...more: readonly ProbeName[]) =>
-    probeNames.set(node, unique([...(probeNames.get(node) ?? []), ...more]))
+    probeNames.set(node, deduplicate([...(probeNames.get(node) ?? []), ...more]))
 
   const down = sessions.filter(({ state }) => state !== "established")
   const isUp = (node: string, peer: string) => !down.some((one) => one.node === node && one.peer === peer)
-  const routed = unique(
+  const routed = deduplicate(
     announced.bgp.flatMap(({ node, peers }) => (peers.some((peer) => isUp(node, peer)) ? node : [])),
   )
   const nextHops = routed.map((node, i) => ({
@@ -52,9 +52,11 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
     for (const node of resolvers) add(node, "ingress")
   }
 
-  const announcers = unique([...(leader === undefined ? [] : [leader]), ...routed])
+  const announcers = deduplicate([...(leader === undefined ? [] : [leader]), ...routed])
   for (const node of announcers) add(node, "interfaces", "returnPath", "endpoints")
-  const hosts = unique(endpoints.flatMap(({ nodeName }) => nodeName ?? [])).filter((node) => speakers.includes(node))
+  const hosts = deduplicate(endpoints.flatMap(({ nodeName }) => nodeName ?? [])).filter((node) =>
+    speakers.includes(node),
+  )
   if (announcers.length > 0) for (const node of hosts.slice(0, maxEndpointNodes)) add(node, "endpoints")
   return { leader, resolvers, nextHops, announcers, probeNames }
 }
@@ -66,7 +68,7 @@ function resolversFor(
   speakers: readonly string[],
 ): readonly string[] {
   const selected = pool?.l2Advertisements.flatMap(({ nodes }) => [...nodes]) ?? []
-  return unique([...candidatesOf(announced.verdicts.get(leader)), ...selected, ...speakers])
+  return deduplicate([...listCandidates(announced.verdicts.get(leader)), ...selected, ...speakers])
     .filter((node) => node !== leader && speakers.includes(node))
     .slice(0, resolverCount)
 }

@@ -1,10 +1,10 @@
 import { ceaseSubcode, errorCode, notificationNames, openSubcode } from "../protocols/bgp/iana.ts"
-import type { Cause } from "./diagnosis.ts"
+import type { DiagnosisCause } from "./diagnosis.ts"
 import type { FailureSummary } from "./first-line.ts"
-import { silentAt } from "./words.ts"
+import { describeSilentAddresses } from "./words.ts"
 
 /** The cause of a failed BGP session. `reasons` is a clause such as "because the hold timer expired", or empty if unknown. */
-export interface SessionCause<Known extends Cause = Cause> {
+export interface SessionCause<Known extends DiagnosisCause = DiagnosisCause> {
   readonly cause: Known
   readonly certainty?: "probable"
   readonly reasons: string
@@ -12,7 +12,7 @@ export interface SessionCause<Known extends Cause = Cause> {
 
 /** The causes that a session's last error can show, without a test connection. */
 export type ErrorCause = Extract<
-  Cause,
+  DiagnosisCause,
   | "bgp-wrong-as"
   | "bgp-shut-down-by-router"
   | "bgp-refused-by-router"
@@ -31,13 +31,13 @@ interface FailedSession {
 }
 
 /** Builds the summary line for a Service without a BGP session. The cause is derived from the session's last error. */
-export const noSession = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
-  effect: silentAt(addresses),
-  reasons: withoutSession(session, byNotification(session) ?? byLastAttempt(session)),
+export const summarizeMissingSession = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
+  effect: describeSilentAddresses(addresses),
+  reasons: describeMissingSession(session, classifyNotification(session) ?? classifyLastAttempt(session)),
 })
 
 /** Formats the clause "the BGP session to PEER is down", followed by the cause if it is known. */
-export const withoutSession = (
+export const describeMissingSession = (
   { peer, address }: Pick<FailedSession, "peer" | "address">,
   { reasons }: SessionCause,
 ): string =>
@@ -49,7 +49,7 @@ const nameOf = (code: number, subcode: number): string => notificationNames[code
  * Derives the cause from the NOTIFICATION in the session's last error. Returns undefined if there is none that it
  * recognizes.
  */
-export function byNotification({
+export function classifyNotification({
   lastError = "",
 }: Pick<FailedSession, "lastError">): SessionCause<ErrorCause> | undefined {
   const hasSubcode = (code: number, ...subcodes: readonly number[]): boolean =>
@@ -75,7 +75,7 @@ export function byNotification({
 }
 
 /** Derives the cause from the error of the last connection attempt. */
-export function byLastAttempt({
+export function classifyLastAttempt({
   port = 179,
   lastError = "",
 }: Pick<FailedSession, "port" | "lastError">): SessionCause<ErrorCause> {

@@ -5,7 +5,7 @@ import type { ObservedInterface } from "./observations.ts"
 import { getObservation } from "./checks.ts"
 
 /** Returns the first of the CIDR texts that contains the address. */
-export function subnetOf(address: string, cidrs: readonly string[]): Prefix | undefined {
+export function findSubnet(address: string, cidrs: readonly string[]): Prefix | undefined {
   const ip = parseIp(address)
   return ip && cidrs.flatMap((text) => parsePrefix(text) ?? []).find((prefix) => prefixContains(prefix, ip))
 }
@@ -14,14 +14,18 @@ export function subnetOf(address: string, cidrs: readonly string[]): Prefix | un
 export const isSameFamily = (a: string, b: string): boolean => a.includes(":") === b.includes(":")
 
 /** Returns the interfaces that a node reported. The list is empty if it did not report any. */
-export const interfacesOn = (input: DiagnosisInput, node: string): readonly ObservedInterface[] =>
+export const listNodeInterfaces = (input: DiagnosisInput, node: string): readonly ObservedInterface[] =>
   getObservation(input, node, "interfaces")?.interfaces ?? []
 
 /** Returns the node's interfaces in the subnet of the address. Ignores /32 and /128 addresses, as on `kube-ipvs0`. */
-export const attachedTo = (input: DiagnosisInput, node: string, address: string): readonly ObservedInterface[] =>
-  interfacesOn(input, node).filter(
+export const findAttachedInterfaces = (
+  input: DiagnosisInput,
+  node: string,
+  address: string,
+): readonly ObservedInterface[] =>
+  listNodeInterfaces(input, node).filter(
     ({ addresses }) =>
-      subnetOf(
+      findSubnet(
         address,
         addresses.filter((text) => !/\.\d+\/32$|\/128$/.test(text)),
       ) !== undefined,

@@ -16,7 +16,7 @@ export interface Check {
 }
 
 /** The verdict over a set of checks. The lists have no duplicates. */
-export interface Summary {
+export interface CheckSummary {
   readonly state: "works" | "broken" | "unknown"
   /** 0 for `works`, 2 for `broken`, 1 for `unknown`. */
   readonly exitCode: number
@@ -34,7 +34,7 @@ const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCo
  * Computes the verdict for `diagnose`, `status`, `top` and the web page. One failed check gives `broken`. The state `works`
  * requires that every applicable check passed, and that there is at least one.
  */
-export function summarize(checks: readonly Check[]): Summary {
+export function summarizeChecks(checks: readonly Check[]): CheckSummary {
   const messagesOf = (some: readonly Check[]) => [...new Set(some.map(({ message }) => message))]
   const open = checks.filter(({ result }) => result === "unknown")
   const failed = messagesOf(checks.filter(({ result }) => result === "failed"))

@@ -1,13 +1,13 @@
-import { annotationWarnings } from "./annotations.ts"
-import { disruptionWarnings } from "./flapping.ts"
+import { findAnnotationWarnings } from "./annotations.ts"
+import { listDisruptionWarnings } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { explainNoBgp } from "./steps/unannounced/bgp.ts"
-import { addressesOf, list, plural, verb } from "./words.ts"
+import { listServiceAddresses, formatList, pluralize, conjugate } from "./words.ts"
 
 /** Lists the problems that do not break the Service at this moment. */
-export const warningsFor = (input: DiagnosisInput): readonly string[] => [
-  ...annotationWarnings(input.service),
-  ...disruptionWarnings(input),
+export const collectWarnings = (input: DiagnosisInput): readonly string[] => [
+  ...findAnnotationWarnings(input.service),
+  ...listDisruptionWarnings(input),
   ...nodeAddressWarnings(input),
   ...unusedBgpWarnings(input),
   ...sessionWarnings(input),
@@ -23,20 +23,20 @@ function clusterWarnings({
 }: DiagnosisInput): readonly string[] {
   const warnings: string[] = []
   const [first, ...others] = configurationErrors
-  const more = others.length === 0 ? "" : `, and ${plural(others.length, "more error")}`
+  const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
   if (first !== undefined)
     warnings.push(`the configuration is invalid (${first}${more}). The last valid configuration stays active`)
   if (gossipCuts.length > 0) warnings.push(describeGossipCuts(gossipCuts))
   const silent = [...silentSpeakers.keys()]
   if (silent.length > 0 && silent.length < speakers.length)
-    warnings.push(`the ${verb(silent, "speaker", "speakers")} on ${list(silent)} did not respond`)
+    warnings.push(`the ${conjugate(silent, "speaker", "speakers")} on ${formatList(silent)} did not respond`)
   if (controller === "does-not-run") warnings.push("no controller is running, so addresses are not assigned or changed")
   return warnings
 }
 
 /** Formats the warning about pairs of running speakers that cannot reach each other by gossip. */
 export const describeGossipCuts = (cuts: DiagnosisInput["gossipCuts"]): string =>
-  `gossip is cut between running speakers (${list(cuts.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
+  `gossip is cut between running speakers (${formatList(cuts.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
 
 function sessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
   const down = sessions.filter(({ state }) => state !== "established")
@@ -44,13 +44,13 @@ function sessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
   if (down.length === sessions.length) return []
   return [...Map.groupBy(down, ({ peer }) => peer)].map(
     ([peer, all]) =>
-      `BGP session to ${peer} is down on ${list(all.map(({ node }) => node))} (${all[0]?.lastError ?? "no error yet"})`,
+      `BGP session to ${peer} is down on ${formatList(all.map(({ node }) => node))} (${all[0]?.lastError ?? "no error yet"})`,
   )
 }
 
 function nodeAddressWarnings(input: DiagnosisInput): readonly string[] {
   const leader = input.nodes.get(input.announced.layer2?.node ?? "")
-  const own = leader?.internalIPs.filter((ip) => addressesOf(input).includes(ip)) ?? []
+  const own = leader?.internalIPs.filter((ip) => listServiceAddresses(input).includes(ip)) ?? []
   return own.map((ip) => `the address ${ip} belongs to the node ${leader?.name}, so it cannot fail over`)
 }
 

@@ -2,14 +2,14 @@ import type { DiagnosisInput } from "./input.ts"
 import type { ServicePool } from "../decisions/announcement/service-pool.ts"
 
 /** Joins names as `a, b and c`. A long list ends with "and N more". */
-export function list(names: readonly string[], max = 4): string {
+export function formatList(names: readonly string[], max = 4): string {
   const shown = names.length > max + 1 ? [...names.slice(0, max), `${names.length - max} more`] : names
   if (shown.length < 2) return shown.join("")
   return `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}`
 }
 
 /** Returns the addresses in the Service's status, without hostname entries. */
-export const addressesOf = ({ service }: Pick<DiagnosisInput, "service">): readonly string[] =>
+export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service">): readonly string[] =>
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
 /** Returns false if the Service uses two pools, and this address is advertised only with the other protocol. */
@@ -26,29 +26,35 @@ export function usesProtocol(
 }
 
 /** Formats a count with its noun: `1 node`, `2 nodes`. */
-export const plural = (count: number, one: string, many = `${one}s`): string => `${count} ${count === 1 ? one : many}`
+export const pluralize = (count: number, one: string, many = `${one}s`): string =>
+  `${count} ${count === 1 ? one : many}`
 
 /** Selects the singular or plural form for a list. */
-export const verb = (names: readonly unknown[], one: string, many: string): string => (names.length === 1 ? one : many)
+export const conjugate = (names: readonly unknown[], one: string, many: string): string =>
+  names.length === 1 ? one : many
 
 /** Formats ports as `TCP ports 80 and 443 and UDP port 53`. */
-export const portNames = (ports: DiagnosisInput["service"]["ports"]): string =>
+export const formatPorts = (ports: DiagnosisInput["service"]["ports"]): string =>
   [...Map.groupBy(ports, ({ protocol }) => protocol)]
-    .map(([protocol, all]) => `${protocol} ${verb(all, "port", "ports")} ${list(all.map(({ port }) => String(port)))}`)
+    .map(
+      ([protocol, all]) =>
+        `${protocol} ${conjugate(all, "port", "ports")} ${formatList(all.map(({ port }) => String(port)))}`,
+    )
     .join(" and ")
 
 /** Turns a statement into a sentence. Names, which may be case-sensitive, keep their first letter. */
-export const sentence = (text: string): string =>
+export const toSentence = (text: string): string =>
   text
     .replace(/^(the|an?|another|no|gossip|pool|cannot) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
     .replace(/(?<![.?])$/, ".")
 
 /** Describes the effect of unreachable addresses. */
-export const silentAt = (addresses: readonly string[]): string => `does not answer at ${list(addresses)}`
+export const describeSilentAddresses = (addresses: readonly string[]): string =>
+  `does not answer at ${formatList(addresses)}`
 
 /** Returns the sysctl key of an interface setting. A dot in the interface name becomes a slash. */
-export const settingOf = (interfaceName: string, name: string): string =>
+export const formatSysctlName = (interfaceName: string, name: string): string =>
   `net.ipv4.conf.${interfaceName.replaceAll(".", "/")}.${name}`
 
 /** Removes duplicates and keeps the order. */
-export const unique = <T>(all: readonly T[]): readonly T[] => [...new Set(all)]
+export const deduplicate = <T>(all: readonly T[]): readonly T[] => [...new Set(all)]

@@ -1,4 +1,4 @@
-import { done, syscallFailure, type SyscallResult } from "./outcome.ts"
+import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { getCapabilities, setCapabilities } from "./system-calls.ts"
 
 /** `_LINUX_CAPABILITY_VERSION_3` of linux/capability.h: two sets of 32 capabilities each. */
@@ -14,8 +14,8 @@ export function usePermittedCapabilities(): SyscallResult<void> {
   // Two structs, each with the effective, permitted and inheritable sets.
   const sets = Buffer.alloc(24)
   const got = getCapabilities(header, sets)
-  if (got < 0) return syscallFailure("reading the capabilities of this thread", got)
+  if (got < 0) return toSyscallFailure("reading the capabilities of this thread", got)
   for (const set of [0, 12]) sets.writeUInt32LE(sets.readUInt32LE(set + 4), set)
   const result = setCapabilities(header, sets)
-  return result < 0 ? syscallFailure("making the permitted capabilities effective", result) : done
+  return result < 0 ? toSyscallFailure("making the permitted capabilities effective", result) : syscallSuccess
 }

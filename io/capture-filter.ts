@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { addressBytes } from "./ip-address.ts"
+import { parseAddressBytes } from "./ip-address.ts"
 import { assembleBpf, type BpfInstruction } from "./packet-filters.ts"
 
 /** Selects gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
@@ -37,7 +37,7 @@ const bfdPorts = [3784, 3785, 4784]
 
 /** Compiles a capture filter to classic BPF. Returns undefined if the address is invalid. */
 export function compileCaptureFilter({ address, gossip }: CaptureFilter): Buffer | undefined {
-  const bytes = addressBytes(address)
+  const bytes = parseAddressBytes(address)
   if (bytes === undefined) return undefined
   return link(bytes.length === 4 ? aboutIpv4(bytes, gossip) : aboutIpv6(bytes, gossip))
 }
@@ -78,7 +78,7 @@ const ipv6Layout: Layout = {
 
 /** Accepts packets from or to the speaker's own gossip socket. Other programs use the same port on other addresses. */
 function ifGossip(layout: Layout, gossip: CaptureFilter["gossip"], otherwise: string): readonly LabeledInstruction[] {
-  const bytes = gossip && addressBytes(gossip.address)
+  const bytes = gossip && parseAddressBytes(gossip.address)
   if (gossip === undefined || bytes?.length !== layout.addressBytes) return []
   return [
     layout.source.port,

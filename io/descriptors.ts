@@ -37,7 +37,7 @@ export class Descriptors {
 }
 
 /** Allocates the shared table for one thread's descriptors. */
-export function descriptorTable(capacity = 8192): SharedArrayBuffer {
+export function createDescriptorTable(capacity = 8192): SharedArrayBuffer {
   return new SharedArrayBuffer(capacity * Int32Array.BYTES_PER_ELEMENT)
 }
 

@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs"
-import { errno, family, netlinkType } from "./linux.ts"
-import { listNeighbours, type Neighbour } from "./neighbours.ts"
-import { queryNetlink, dumpNetlink, filterStrictly, withNetlink } from "./netlink-socket.ts"
+import { errno, addressFamily, netlinkType } from "./linux.ts"
+import { listNeighbours, type KernelNeighbour } from "./neighbours.ts"
+import { queryNetlink, dumpNetlink, enableStrictChecking, withNetlink } from "./netlink-socket.ts"
 import { encodeInputRouteLookup, decodeUnicastRoute, encodeRouteDump, type UnicastRoute } from "./netlink-routes.ts"
-import { type SyscallResult, plainSyscallFailure } from "./outcome.ts"
-import { type RouteLookupResult, routingPort } from "./routing.ts"
-import { tcpCounters } from "./tcp-counters.ts"
+import { type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
+import { type RouteLookupResult, createRoutingPort } from "./routing.ts"
+import { readTcpCounters } from "./tcp-counters.ts"
 
 /** The effective IPv4 sysctls of an interface, including `conf.all`. */
-export interface InterfaceSettings {
+export interface InterfaceSysctls {
   readonly arpIgnore: number
   readonly arpAnnounce: number
   readonly rpFilter: number
@@ -17,8 +17,8 @@ export interface InterfaceSettings {
 
 /** Reads the host's network configuration. `Environment.host` has the same shape, and documents the methods. */
 export interface HostPort {
-  settings(interfaceName: string): SyscallResult<InterfaceSettings>
-  neighbours(limit: number): SyscallResult<readonly Neighbour[]>
+  settings(interfaceName: string): SyscallResult<InterfaceSysctls>
+  neighbours(limit: number): SyscallResult<readonly KernelNeighbour[]>
   listRoutes(limit: number): SyscallResult<readonly UnicastRoute[]>
   accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean>
   reach(address: string, vrf?: string): SyscallResult<RouteLookupResult>
@@ -48,10 +48,10 @@ export const hostPort: HostPort = {
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes: (limit) =>
     withNetlink((fd) => {
-      filterStrictly(fd)
+      enableStrictChecking(fd)
       return dumpNetlink(
         fd,
-        encodeRouteDump(family.ipv4, anyProtocol),
+        encodeRouteDump(addressFamily.ipv4, anyProtocol),
         netlinkType.newRoute,
         decodeUnicastRoute,
         "routes",
@@ -59,8 +59,8 @@ export const hostPort: HostPort = {
       )
     }),
   accepts,
-  reach: (address, vrf) => routingPort(anyProtocol).reach(address, vrf),
-  tcpCounters,
+  reach: (address, vrf) => createRoutingPort(anyProtocol).reach(address, vrf),
+  tcpCounters: readTcpCounters,
 }
 
 const anyProtocol = 0
@@ -76,7 +76,7 @@ const setting = (interfaceName: string, name: string): number =>
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
   const operation = `checking the reverse path to ${from}`
   const request = encodeInputRouteLookup(from, to, interfaceIndex)
-  if (request === undefined) return plainSyscallFailure(operation, errno.invalid)
+  if (request === undefined) return toPlainSyscallFailure(operation, errno.invalid)
   const response = withNetlink((fd) => queryNetlink(fd, request, netlinkType.newRoute, operation))
   if (response.ok) return { ok: true, value: true }
   // A rejected packet gives EINVAL since Linux 6.14, and EXDEV before.

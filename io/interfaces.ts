@@ -2,8 +2,8 @@ import { setOrDelete, takeAll } from "../common/collections.ts"
 import type { Descriptors } from "./descriptors.ts"
 import {
   errno,
-  family,
-  level,
+  addressFamily,
+  socketLevel,
   messageFlag,
   netlinkFlag,
   netlinkOption,
@@ -14,15 +14,15 @@ import {
 import {
   decodeAddress,
   decodeLink,
-  dumpRequest,
+  encodeDumpRequest,
   readNetlinkError,
   type NetlinkLink,
   type LinkAddress,
   splitNetlinkMessages,
   type NetlinkMessage,
-  requestForLink,
+  encodeLinkRequest,
 } from "./netlink.ts"
-import { syscallFailure, type SyscallResult } from "./outcome.ts"
+import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { openSocket } from "./socket.ts"
 import { bind, receive, setsockopt, transmit } from "./system-calls.ts"
 
@@ -38,14 +38,14 @@ const attempts = 5
 
 /** All links of this network namespace and their addresses, in the kernel's order. With `index`, only that link, if it exists. */
 export function listInterfaces(descriptors: Descriptors, index?: number): SyscallResult<readonly NetworkInterface[]> {
-  const opened = openSocket(descriptors, family.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
+  const opened = openSocket(descriptors, addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
   if (!opened.ok) return opened
   const fd = opened.value
   try {
     const bound = bindNetlink(fd, 0)
-    if (bound < 0) return syscallFailure("binding a netlink socket", bound)
+    if (bound < 0) return toSyscallFailure("binding a netlink socket", bound)
     // Old kernels reject this option and return unfiltered results.
-    setsockopt(fd, level.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
+    setsockopt(fd, socketLevel.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
     const links = dump(fd, netlinkType.getLink, netlinkType.newLink, decodeLink, index)
     if (!links.ok) return links.error.code === "ENODEV" ? { ok: true, value: [] } : links
     const addresses = dump(fd, netlinkType.getAddress, netlinkType.newAddress, decodeAddress, index)
@@ -59,7 +59,7 @@ export function listInterfaces(descriptors: Descriptors, index?: number): Syscal
 /** Binds a netlink socket to the multicast `groups`, a bit mask. Returns 0 or a negative errno. */
 export function bindNetlink(fd: number, groups: number): number {
   const address = Buffer.alloc(12)
-  address.writeUInt16LE(family.netlink, 0)
+  address.writeUInt16LE(addressFamily.netlink, 0)
   address.writeUInt32LE(groups, 8)
   return bind(fd, address, address.length)
 }
@@ -72,7 +72,7 @@ function joined(links: readonly NetlinkLink[], addresses: readonly LinkAddress[]
   }))
 }
 
-type DumpType = Parameters<typeof dumpRequest>[0]
+type DumpType = Parameters<typeof encodeDumpRequest>[0]
 
 function dump<T>(
   fd: number,
@@ -82,9 +82,9 @@ function dump<T>(
   index: number | undefined,
 ): SyscallResult<T[]> {
   for (let attempt = 1; ; attempt++) {
-    const bytes = index === undefined ? dumpRequest(request) : requestForLink(request, index)
+    const bytes = index === undefined ? encodeDumpRequest(request) : encodeLinkRequest(request, index)
     const sent = transmit(fd, bytes, bytes.length, messageFlag.noSignal)
-    if (sent < 0) return syscallFailure("requesting interfaces", sent)
+    if (sent < 0) return toSyscallFailure("requesting interfaces", sent)
     const found = readResponse(fd)
     if (!found.ok) return found
     const interrupted = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
@@ -100,11 +100,11 @@ function readResponse(fd: number): SyscallResult<NetlinkMessage[]> {
   for (;;) {
     const length = receive(fd, buffer, bufferLength, messageFlag.doNotWait)
     if (length === errno.intr) continue
-    if (length < 0) return syscallFailure("reading interfaces", length)
+    if (length < 0) return toSyscallFailure("reading interfaces", length)
     for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
       if (message.type === netlinkType.done) return { ok: true, value: all }
       if (message.type === netlinkType.error)
-        return syscallFailure("reading interfaces", readNetlinkError(message.body))
+        return toSyscallFailure("reading interfaces", readNetlinkError(message.body))
       all.push(message)
       if ((message.flags & netlinkFlag.multipart) === 0) return { ok: true, value: all }
     }

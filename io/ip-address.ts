@@ -1,7 +1,7 @@
 import { SocketAddress } from "node:net"
 
 /** Parses an IP address into 4 or 16 bytes. Returns undefined if it is invalid or has a zone. */
-export function addressBytes(text: string): Uint8Array | undefined {
+export function parseAddressBytes(text: string): Uint8Array | undefined {
   const four = text.split(".")
   if (!text.includes(":")) {
     const bytes = Uint8Array.from(four, Number)
@@ -12,7 +12,7 @@ export function addressBytes(text: string): Uint8Array | undefined {
 }
 
 /** Formats 4 or 16 bytes as a canonical IP address. */
-export function addressText(bytes: Uint8Array): string {
+export function formatAddress(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join(".")
   const groups: string[] = []
   for (let i = 0; i < bytes.length; i += 2) groups.push((((bytes[i] ?? 0) << 8) | (bytes[i + 1] ?? 0)).toString(16))

@@ -1,8 +1,8 @@
 import { networkInterfaces } from "node:os"
-import { errno, family, ipv6Option, level, messageFlag, protocol, socketType } from "./linux.ts"
-import { done, type SyscallResult, plainSyscallFailure } from "./outcome.ts"
+import { errno, addressFamily, ipv6Option, socketLevel, messageFlag, socketProtocol, socketType } from "./linux.ts"
+import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
 import { bind, closeDescriptor, interfaceIndex, socket, transmitTo } from "./system-calls.ts"
-import { deviceMissing, setIntegerOption, setTcpOptions, socketAddress } from "./tcp-options.ts"
+import { toMissingDeviceFailure, setIntegerOption, setTcpOptions, encodeSocketAddress } from "./tcp-options.ts"
 
 /**
  * Sends an ICMPv6 message to ff02::1 on `device`. The source is link-local, as Router Advertisements require (RFC 4861
@@ -10,7 +10,7 @@ import { deviceMissing, setIntegerOption, setTcpOptions, socketAddress } from ".
  */
 export function sendToAllNodes(device: string, message: Uint8Array): SyscallResult<void> {
   const index = interfaceIndex(device)
-  if (index <= 0) return deviceMissing(device)
+  if (index <= 0) return toMissingDeviceFailure(device)
   const source = networkInterfaces()[device]?.find(({ address }) => address.startsWith("fe80:"))
   if (source === undefined) {
     const text = `interface "${device}" has no link-local address, or no link`
@@ -34,28 +34,36 @@ export function withIcmpv6(
   index: number,
   use: (socket: Icmpv6Socket) => SyscallResult<void>,
 ): SyscallResult<void> {
-  const fd = socket(family.ipv6, socketType.raw | socketType.nonBlocking | socketType.closeOnExec, protocol.icmpv6)
-  if (fd < 0) return plainSyscallFailure("opening an ICMPv6 socket", fd)
+  const fd = socket(
+    addressFamily.ipv6,
+    socketType.raw | socketType.nonBlocking | socketType.closeOnExec,
+    socketProtocol.icmpv6,
+  )
+  if (fd < 0) return toPlainSyscallFailure("opening an ICMPv6 socket", fd)
   try {
     const bound = setTcpOptions(fd, { device }, "::")
     if (!bound.ok) return bound
     // A hop limit of 255 proves that the message comes from this link (RFC 4861 §6.1).
-    const hops = setIntegerOption(fd, level.ipv6, ipv6Option.multicastHops, 255, "the hop limit of ICMPv6")
+    const hops = setIntegerOption(fd, socketLevel.ipv6, ipv6Option.multicastHops, 255, "the hop limit of ICMPv6")
     if (!hops.ok) return hops
     // This host must not receive its own Router Advertisements.
-    const loop = setIntegerOption(fd, level.ipv6, ipv6Option.multicastLoop, 0, "IPV6_MULTICAST_LOOP")
+    const loop = setIntegerOption(fd, socketLevel.ipv6, ipv6Option.multicastLoop, 0, "IPV6_MULTICAST_LOOP")
     if (!loop.ok) return loop
     return use({
       bindTo(address) {
         const at = onLink(address, index)
         const result = at === undefined ? errno.invalid : bind(fd, at, at.length)
-        return result < 0 ? plainSyscallFailure(`sending from ${address} on interface "${device}"`, result) : done
+        return result < 0
+          ? toPlainSyscallFailure(`sending from ${address} on interface "${device}"`, result)
+          : syscallSuccess
       },
       send(bytes, to) {
         const at = onLink(to, index)
         const result =
           at === undefined ? errno.invalid : transmitTo(fd, bytes, bytes.length, messageFlag.noSignal, at, at.length)
-        return result < 0 ? plainSyscallFailure(`sending ICMPv6 to ${to} on interface "${device}"`, result) : done
+        return result < 0
+          ? toPlainSyscallFailure(`sending ICMPv6 to ${to} on interface "${device}"`, result)
+          : syscallSuccess
       },
     })
   } finally {
@@ -64,7 +72,7 @@ export function withIcmpv6(
 }
 
 function onLink(address: string, index: number): Uint8Array | undefined {
-  const bytes = socketAddress(address, 0)
+  const bytes = encodeSocketAddress(address, 0)
   if (bytes !== undefined) new DataView(bytes.buffer, bytes.byteOffset).setUint32(24, index, true)
   return bytes
 }

@@ -1,7 +1,7 @@
-import { errno, family, messageFlag, netlinkGroup, netlinkRoute, netlinkType, socketType } from "./linux.ts"
+import { errno, addressFamily, messageFlag, netlinkGroup, netlinkRoute, netlinkType, socketType } from "./linux.ts"
 import { bindNetlink } from "./interfaces.ts"
-import { deletedLink, linkIndexIn, splitNetlinkMessages } from "./netlink.ts"
-import { syscallFailure, type SyscallResult } from "./outcome.ts"
+import { readDeletedLinkIndex, readLinkIndex, splitNetlinkMessages } from "./netlink.ts"
+import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { Cancel, RawLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
 import { receive } from "./system-calls.ts"
@@ -22,13 +22,13 @@ const groups = netlinkGroup.link | netlinkGroup.ipv4Address | netlinkGroup.ipv6A
 /** Subscribes to link and address events of this network namespace. */
 export function monitorLinks(loop: RawLoop, on: LinkEvents): SyscallResult<Cancel> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
-  const opened = openSocket(loop.descriptors, family.netlink, type, netlinkRoute)
+  const opened = openSocket(loop.descriptors, addressFamily.netlink, type, netlinkRoute)
   if (!opened.ok) return opened
   const fd = opened.value
   const bound = bindNetlink(fd, groups)
   if (bound < 0) {
     loop.descriptors.close(fd)
-    return syscallFailure("listening for link events", bound)
+    return toSyscallFailure("listening for link events", bound)
   }
   const buffer = new Uint8Array(bufferLength)
   const unwatch = loop.add(fd, () => {
@@ -55,8 +55,8 @@ function drain(fd: number, buffer: Uint8Array, on: LinkEvents): number[] {
       continue
     }
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
-      on.touched(linkIndexIn(body))
-      const index = type === netlinkType.delLink ? deletedLink(body) : undefined
+      on.touched(readLinkIndex(body))
+      const index = type === netlinkType.delLink ? readDeletedLinkIndex(body) : undefined
       if (index !== undefined) gone.push(index)
     }
   }

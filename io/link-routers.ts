@@ -2,7 +2,7 @@ import { withIcmpv6 } from "./link-messages.ts"
 import { listNeighbours } from "./neighbours.ts"
 import type { SyscallResult } from "./outcome.ts"
 import { interfaceIndex } from "./system-calls.ts"
-import { deviceMissing } from "./tcp-options.ts"
+import { toMissingDeviceFailure } from "./tcp-options.ts"
 
 /**
  * Returns the link-local address of the most recently confirmed router on an interface. The kernel flags senders of
@@ -10,7 +10,7 @@ import { deviceMissing } from "./tcp-options.ts"
  */
 export function discoverRouter(device: string): SyscallResult<string> {
   const index = interfaceIndex(device)
-  if (index <= 0) return deviceMissing(device)
+  if (index <= 0) return toMissingDeviceFailure(device)
   const solicited = solicit(device, index)
   const found = listNeighbours("ipv6")
   if (!found.ok) return found

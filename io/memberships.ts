@@ -1,5 +1,5 @@
-import { errno, family, ipv6Option, level, packetMembership, packetOption, socketType } from "./linux.ts"
-import { done, syscallFailure, type SyscallResult } from "./outcome.ts"
+import { errno, addressFamily, ipv6Option, socketLevel, packetMembership, packetOption, socketType } from "./linux.ts"
+import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { RawLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
 import { setsockopt } from "./system-calls.ts"
@@ -25,16 +25,16 @@ export class Memberships {
 
   join(mac: Uint8Array): SyscallResult<void> {
     const key = mac.join(":")
-    if (this.#joined.has(key)) return done
+    if (this.#joined.has(key)) return syscallSuccess
     const added = this.#setLinkLayer(packetOption.addMembership, mac)
-    if (added < 0) return syscallFailure("joining an Ethernet multicast group", added)
+    if (added < 0) return toSyscallFailure("joining an Ethernet multicast group", added)
     const listened = this.#listen(mac)
     if (!listened.ok) {
       this.#setLinkLayer(packetOption.dropMembership, mac)
       return listened
     }
     this.#joined.set(key, listened.value)
-    return done
+    return syscallSuccess
   }
 
   leave(mac: Uint8Array): void {
@@ -58,22 +58,27 @@ export class Memberships {
     for (const fd of this.#udpFds) {
       const result = this.#setGroup(fd, ipv6Option.joinGroup, mac)
       if (result >= 0) return { ok: true, value: fd }
-      if (result !== errno.noMemory) return syscallFailure("joining an IPv6 multicast group", result)
+      if (result !== errno.noMemory) return toSyscallFailure("joining an IPv6 multicast group", result)
     }
-    const opened = openSocket(this.#loop.descriptors, family.ipv6, socketType.datagram | socketType.closeOnExec, 0)
+    const opened = openSocket(
+      this.#loop.descriptors,
+      addressFamily.ipv6,
+      socketType.datagram | socketType.closeOnExec,
+      0,
+    )
     if (!opened.ok) return opened
     const result = this.#setGroup(opened.value, ipv6Option.joinGroup, mac)
     if (result < 0) {
       this.#loop.descriptors.close(opened.value)
-      return syscallFailure("joining an IPv6 multicast group", result)
+      return toSyscallFailure("joining an IPv6 multicast group", result)
     }
     this.#udpFds = [opened.value, ...this.#udpFds]
     return opened
   }
 
   #setLinkLayer(option: number, mac: Uint8Array): number {
-    const request = membershipRequest(this.#interfaceIndex, "multicast", mac)
-    return setsockopt(this.#packetFd, level.packet, option, request, request.length)
+    const request = encodeMembershipRequest(this.#interfaceIndex, "multicast", mac)
+    return setsockopt(this.#packetFd, socketLevel.packet, option, request, request.length)
   }
 
   /** Adds or drops a membership with an ipv6_mreq. The group ff02::1:ffXX:XXXX ends in the last three bytes of its MAC. */
@@ -82,12 +87,12 @@ export class Memberships {
     request.set([0xff, 0x02, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], 0)
     request.set(mac.subarray(2, 6), 12)
     request.writeInt32LE(this.#interfaceIndex, 16)
-    return setsockopt(udpFd, level.ipv6, option, request, request.length)
+    return setsockopt(udpFd, socketLevel.ipv6, option, request, request.length)
   }
 }
 
 /** Encodes a struct packet_mreq: interface, type, address length and address. */
-export function membershipRequest(
+export function encodeMembershipRequest(
   interfaceIndex: number,
   type: keyof typeof packetMembership,
   mac: Uint8Array = new Uint8Array(),

@@ -1,11 +1,11 @@
-import { addressText } from "./ip-address.ts"
-import { family, neighbourAttribute, neighbourFlag, neighbourState, netlinkFlag, netlinkType } from "./linux.ts"
+import { formatAddress } from "./ip-address.ts"
+import { addressFamily, neighbourAttribute, neighbourFlag, neighbourState, netlinkFlag, netlinkType } from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
 import { dumpNetlink, withNetlink } from "./netlink-socket.ts"
 import type { SyscallResult } from "./outcome.ts"
 
 /** An entry of the kernel's ARP or NDP table. */
-export interface Neighbour {
+export interface KernelNeighbour {
   readonly address: string
   readonly interfaceIndex: number
   /** Six bytes, or empty if the entry is unresolved or the link has no MAC addresses. */
@@ -20,17 +20,20 @@ const headerLength = 16
 const neighbourLength = 12
 
 /** Lists neighbor entries of one address family, or of both. */
-export function listNeighbours(of: "ipv4" | "ipv6" | undefined, limit?: number): SyscallResult<readonly Neighbour[]> {
+export function listNeighbours(
+  of: "ipv4" | "ipv6" | undefined,
+  limit?: number,
+): SyscallResult<readonly KernelNeighbour[]> {
   const request = Buffer.alloc(headerLength + neighbourLength)
   request.writeUInt32LE(request.length, 0)
   request.writeUInt16LE(netlinkType.getNeighbour, 4)
   request.writeUInt16LE(netlinkFlag.request | netlinkFlag.dump, 6)
-  request.writeUInt8(of === undefined ? 0 : family[of], headerLength)
+  request.writeUInt8(of === undefined ? 0 : addressFamily[of], headerLength)
   return withNetlink((fd) => dumpNetlink(fd, request, netlinkType.newNeighbour, decodeNeighbour, "neighbours", limit))
 }
 
 /** Decodes an ndmsg. Returns undefined for entries without an IP address, such as those of a bridge. */
-export function decodeNeighbour(body: DataView): Neighbour | undefined {
+export function decodeNeighbour(body: DataView): KernelNeighbour | undefined {
   if (body.byteLength < neighbourLength) return undefined
   const attributes = decodeNetlinkAttributes(body, neighbourLength)
   const destination = attributes.get(neighbourAttribute.destination)
@@ -40,7 +43,7 @@ export function decodeNeighbour(body: DataView): Neighbour | undefined {
   const mac = attributes.get(neighbourAttribute.linkLayerAddress)
   const info = attributes.get(neighbourAttribute.cacheInfo)
   return {
-    address: addressText(destination),
+    address: formatAddress(destination),
     interfaceIndex: body.getInt32(4, true),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
     // NUD_NONE: resolution has not started.

@@ -1,9 +1,17 @@
-import { addressBytes, addressText } from "./ip-address.ts"
-import { family, netlinkFlag, netlinkType, routeAttribute, routeType, ruleAction, ruleAttribute } from "./linux.ts"
+import { parseAddressBytes, formatAddress } from "./ip-address.ts"
+import {
+  addressFamily,
+  netlinkFlag,
+  netlinkType,
+  routeAttribute,
+  routeType,
+  ruleAction,
+  ruleAttribute,
+} from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
 
 /** A next hop of a kernel route, as in rtnetlink(7). */
-export interface NextHop {
+export interface KernelNextHop {
   /** May be of another family than the route. It is then encoded as RTA_VIA. */
   readonly gateway: string
   readonly interfaceIndex: number
@@ -15,7 +23,7 @@ export interface KernelRoute {
   readonly prefix: string
   readonly metric: number
   /** One next hop, or several for ECMP, in the kernel's order. */
-  readonly nextHops: readonly NextHop[]
+  readonly nextHops: readonly KernelNextHop[]
 }
 
 /** A policy rule that selects a table by source prefix. */
@@ -67,7 +75,7 @@ export function encodeRouteRequest(
     : message(netlinkType.delRoute, 0, [body, ...attributes])
 }
 
-function nextHopAttributes(nextHops: readonly NextHop[], hops: readonly Buffer[]): readonly Buffer[] {
+function nextHopAttributes(nextHops: readonly KernelNextHop[], hops: readonly Buffer[]): readonly Buffer[] {
   const [first] = nextHops
   const [only] = hops
   if (hops.length === 1 && only !== undefined && first !== undefined) {
@@ -82,10 +90,10 @@ function nextHopAttributes(nextHops: readonly NextHop[], hops: readonly Buffer[]
   return [attribute(routeAttribute.multipath, Buffer.concat(entries))]
 }
 
-function hopAttributes({ gateway }: NextHop, routeFamily: number): Buffer | undefined {
-  const bytes = addressBytes(gateway)
+function hopAttributes({ gateway }: KernelNextHop, routeFamily: number): Buffer | undefined {
+  const bytes = parseAddressBytes(gateway)
   if (bytes === undefined) return undefined
-  const hopFamily = bytes.length === 4 ? family.ipv4 : family.ipv6
+  const hopFamily = bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6
   if (hopFamily === routeFamily) return attribute(routeAttribute.gateway, bytes)
   const via = Buffer.alloc(2 + bytes.length)
   via.writeUInt16LE(hopFamily, 0)
@@ -137,10 +145,10 @@ export function encodeRuleDump(of: number): Uint8Array {
 
 /** Encodes a route lookup. Returns undefined if the address is invalid. */
 export function encodeRouteLookup(address: string, interfaceIndex: number | undefined): Uint8Array | undefined {
-  const bytes = addressBytes(address)
+  const bytes = parseAddressBytes(address)
   if (bytes === undefined) return undefined
   const body = Buffer.alloc(bodyLength)
-  body.writeUInt8(bytes.length === 4 ? family.ipv4 : family.ipv6, 0)
+  body.writeUInt8(bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   body.writeUInt8(bytes.length * 8, 1)
   const parts = [body, attribute(routeAttribute.destination, bytes)]
   if (interfaceIndex !== undefined) parts.push(attribute(routeAttribute.outInterface, number(interfaceIndex)))
@@ -149,10 +157,10 @@ export function encodeRouteLookup(address: string, interfaceIndex: number | unde
 
 /** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
 export function encodeInputRouteLookup(from: string, to: string, interfaceIndex: number): Uint8Array | undefined {
-  const [source, destination] = [addressBytes(from), addressBytes(to)]
+  const [source, destination] = [parseAddressBytes(from), parseAddressBytes(to)]
   if (source === undefined || source.length !== destination?.length) return undefined
   const body = Buffer.alloc(bodyLength)
-  body.writeUInt8(source.length === 4 ? family.ipv4 : family.ipv6, 0)
+  body.writeUInt8(source.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   body.writeUInt8(source.length * 8, 1)
   body.writeUInt8(source.length * 8, 2)
   return message(netlinkType.getRoute, 0, [
@@ -177,7 +185,7 @@ export function decodeUnicastRoute(body: DataView): UnicastRoute | undefined {
   const route = decodeRoute(body)
   if (route?.type !== routeType.unicast) return undefined
   const [hop] = route.nextHops
-  const interfaceIndex = hop?.interfaceIndex ?? outInterfaceOf(body)
+  const interfaceIndex = hop?.interfaceIndex ?? readOutputInterface(body)
   if (interfaceIndex === undefined) return undefined
   return { prefix: route.prefix, interfaceIndex, ...(hop && { gateway: hop.gateway }) }
 }
@@ -191,7 +199,7 @@ export interface DecodedRoute extends KernelRoute {
 export function decodeRoute(body: DataView): DecodedRoute | undefined {
   if (body.byteLength < bodyLength) return undefined
   const of = body.getUint8(0)
-  if (of !== family.ipv4 && of !== family.ipv6) return undefined
+  if (of !== addressFamily.ipv4 && of !== addressFamily.ipv6) return undefined
   const attributes = decodeNetlinkAttributes(body, bodyLength)
   const prefix = prefixText(of, body.getUint8(1), attributes.get(routeAttribute.destination))
   if (prefix === undefined) return undefined
@@ -210,14 +218,14 @@ export function decodeRoute(body: DataView): DecodedRoute | undefined {
 }
 
 /** Returns the RTA_OIF of a route, or undefined if it has none. */
-export const outInterfaceOf = (body: DataView): number | undefined =>
+export const readOutputInterface = (body: DataView): number | undefined =>
   body.byteLength < bodyLength
     ? undefined
     : numberIn(decodeNetlinkAttributes(body, bodyLength).get(routeAttribute.outInterface))
 
-function hopsIn(bytes: Uint8Array): readonly NextHop[] {
+function hopsIn(bytes: Uint8Array): readonly KernelNextHop[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const hops: NextHop[] = []
+  const hops: KernelNextHop[] = []
   for (let at = 0; at + hopLength <= view.byteLength; ) {
     const length = view.getUint16(at, true)
     if (length < hopLength || at + length > view.byteLength) break
@@ -232,7 +240,7 @@ function hopsIn(bytes: Uint8Array): readonly NextHop[] {
 function gatewayIn(attributes: ReadonlyMap<number, Uint8Array>): string | undefined {
   const plain = attributes.get(routeAttribute.gateway)
   const bytes = plain ?? attributes.get(routeAttribute.via)?.subarray(2)
-  return bytes?.length === 4 || bytes?.length === 16 ? addressText(bytes) : undefined
+  return bytes?.length === 4 || bytes?.length === 16 ? formatAddress(bytes) : undefined
 }
 
 /** Decodes a fib_rule_hdr. Returns undefined unless the rule selects a table. */
@@ -253,17 +261,17 @@ export function decodeRule(body: DataView): (KernelRule & { readonly protocol: n
 }
 
 function prefixText(of: number, length: number, bytes: Uint8Array | undefined): string | undefined {
-  const octets = of === family.ipv4 ? 4 : of === family.ipv6 ? 16 : 0
+  const octets = of === addressFamily.ipv4 ? 4 : of === addressFamily.ipv6 ? 16 : 0
   if (octets === 0 || length > octets * 8 || (bytes !== undefined && bytes.length !== octets)) return undefined
-  return `${addressText(bytes ?? new Uint8Array(octets))}/${length}`
+  return `${formatAddress(bytes ?? new Uint8Array(octets))}/${length}`
 }
 
 function prefixBytes(text: string): { family: number; length: number; bytes: Uint8Array } | undefined {
   const [address = "", bits = ""] = text.split("/")
-  const bytes = addressBytes(address)
+  const bytes = parseAddressBytes(address)
   const length = /^\d{1,3}$/.test(bits) ? Number(bits) : Number.POSITIVE_INFINITY
   if (bytes === undefined || length > bytes.length * 8) return undefined
-  return { family: bytes.length === 4 ? family.ipv4 : family.ipv6, length, bytes }
+  return { family: bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, length, bytes }
 }
 
 function attribute(type: number, payload: Uint8Array): Buffer {

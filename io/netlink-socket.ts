@@ -1,8 +1,8 @@
 import { bindNetlink } from "./interfaces.ts"
 import {
   errno,
-  family,
-  level,
+  addressFamily,
+  socketLevel,
   messageFlag,
   netlinkFlag,
   netlinkOption,
@@ -11,29 +11,29 @@ import {
   socketType,
 } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./netlink.ts"
-import { type SyscallResult, plainSyscallFailure } from "./outcome.ts"
+import { type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
 import { closeDescriptor, receive, setsockopt, socket, transmit } from "./system-calls.ts"
 
 /** Large enough for any datagram of a netlink dump. */
-export const bufferLength = 65_536
+export const netlinkBufferBytes = 65_536
 /** A dump is retried if a concurrent change interrupts it. */
 const attempts = 5
 
 /** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
 export function withNetlink<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
-  const fd = socket(family.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
-  if (fd < 0) return plainSyscallFailure("opening a netlink socket", fd)
+  const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
+  if (fd < 0) return toPlainSyscallFailure("opening a netlink socket", fd)
   try {
     const bound = bindNetlink(fd, 0)
-    return bound < 0 ? plainSyscallFailure("binding a netlink socket", bound) : use(fd)
+    return bound < 0 ? toPlainSyscallFailure("binding a netlink socket", bound) : use(fd)
   } finally {
     closeDescriptor(fd)
   }
 }
 
 /** Makes the kernel apply the filters of dump requests. Old kernels ignore this. */
-export function filterStrictly(fd: number): void {
-  setsockopt(fd, level.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
+export function enableStrictChecking(fd: number): void {
+  setsockopt(fd, socketLevel.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
 }
 
 /**
@@ -50,7 +50,7 @@ export function dumpNetlink<T>(
 ): SyscallResult<T[]> {
   for (let attempt = 1; ; attempt++) {
     const sent = transmit(fd, request, request.length, messageFlag.noSignal)
-    if (sent < 0) return plainSyscallFailure(`requesting ${subject}`, sent)
+    if (sent < 0) return toPlainSyscallFailure(`requesting ${subject}`, sent)
     let left = limit
     const found = readResponse(fd, (message) => message.type === netlinkType.done || --left <= 0, subject)
     if (!found.ok) return found
@@ -59,7 +59,7 @@ export function dumpNetlink<T>(
     const failed = found.value.find((message) => message.type === netlinkType.error)
     // ENOENT means that the address family or table does not exist.
     if (failed !== undefined && readNetlinkError(failed.body) !== errno.noEntry) {
-      return plainSyscallFailure(`reading ${subject}`, readNetlinkError(failed.body))
+      return toPlainSyscallFailure(`reading ${subject}`, readNetlinkError(failed.body))
     }
     const values = found.value.filter((message) => message.type === type).map(({ body }) => decode(body))
     return { ok: true, value: values.filter((value) => value !== undefined) }
@@ -74,12 +74,12 @@ export function queryNetlink(
   operation: string,
 ): SyscallResult<DataView> {
   const sent = transmit(fd, request, request.length, messageFlag.noSignal)
-  if (sent < 0) return plainSyscallFailure(operation, sent)
+  if (sent < 0) return toPlainSyscallFailure(operation, sent)
   const answered = readResponse(fd, (message) => message.type === type, "an answer")
   if (!answered.ok) return answered
   const [answer] = answered.value
   if (answer?.type === type) return { ok: true, value: answer.body }
-  return plainSyscallFailure(operation, answer === undefined ? errno.noEntry : readNetlinkError(answer.body))
+  return toPlainSyscallFailure(operation, answer === undefined ? errno.noEntry : readNetlinkError(answer.body))
 }
 
 /** Reads all parts of a response. It never blocks, because the kernel builds each part during the read. */
@@ -90,10 +90,10 @@ function readResponse(
 ): SyscallResult<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
   for (;;) {
-    const buffer = new Uint8Array(bufferLength)
-    const length = receive(fd, buffer, bufferLength, messageFlag.doNotWait)
+    const buffer = new Uint8Array(netlinkBufferBytes)
+    const length = receive(fd, buffer, netlinkBufferBytes, messageFlag.doNotWait)
     if (length === errno.intr) continue
-    if (length < 0) return plainSyscallFailure(`reading ${subject}`, length)
+    if (length < 0) return toPlainSyscallFailure(`reading ${subject}`, length)
     for (const message of splitNetlinkMessages(buffer.subarray(0, length))) {
       all.push(message)
       if (last(message) || message.type === netlinkType.error) return { ok: true, value: all }

@@ -15,7 +15,7 @@ const addressLength = 8
 const aligned = (length: number): number => (length + 3) & ~3
 
 /** Encodes a dump request for all links or addresses. */
-export function dumpRequest(type: typeof netlinkType.getLink | typeof netlinkType.getAddress): Uint8Array {
+export function encodeDumpRequest(type: typeof netlinkType.getLink | typeof netlinkType.getAddress): Uint8Array {
   const length = headerLength + (type === netlinkType.getLink ? linkLength : addressLength)
   const bytes = Buffer.alloc(length)
   bytes.writeUInt32LE(length, 0)
@@ -26,15 +26,15 @@ export function dumpRequest(type: typeof netlinkType.getLink | typeof netlinkTyp
 }
 
 /** Requests one link, or the addresses of one link. Kernels before 4.20 return the addresses of all links. */
-export function requestForLink(type: Parameters<typeof dumpRequest>[0], index: number): Uint8Array {
-  const bytes = Buffer.from(dumpRequest(type))
+export function encodeLinkRequest(type: Parameters<typeof encodeDumpRequest>[0], index: number): Uint8Array {
+  const bytes = Buffer.from(encodeDumpRequest(type))
   if (type === netlinkType.getLink) bytes.writeUInt16LE(netlinkFlag.request, 6)
   bytes.writeInt32LE(index, headerLength + 4)
   return bytes
 }
 
 /** Returns the interface index of an ifinfomsg or ifaddrmsg. */
-export const linkIndexIn = (body: DataView): number | undefined =>
+export const readLinkIndex = (body: DataView): number | undefined =>
   body.byteLength < addressLength ? undefined : body.getInt32(4, true)
 
 /** Splits a datagram into messages. Stops at the first invalid length. */
@@ -95,7 +95,7 @@ export function decodeLink(body: DataView): NetlinkLink | undefined {
  * Returns the interface index of an RTM_DELLINK. Returns undefined if the message only reports that a port left its
  * bridge.
  */
-export function deletedLink(body: DataView): number | undefined {
+export function readDeletedLinkIndex(body: DataView): number | undefined {
   return body.byteLength < linkLength || body.getUint8(0) !== 0 ? undefined : body.getInt32(4, true)
 }
 

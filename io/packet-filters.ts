@@ -152,7 +152,7 @@ const filters = {
 
 export type FrameKind = keyof typeof filters
 
-export const filterProgram = (frames: FrameKind, interfaceIndex: number): Buffer =>
+export const buildFilterProgram = (frames: FrameKind, interfaceIndex: number): Buffer =>
   assembleBpf([...onlyOf(interfaceIndex), ...filters[frames]])
 
 export function assembleBpf(program: readonly BpfInstruction[]): Buffer {

@@ -1,7 +1,7 @@
 import type { CaptureFilter } from "./capture-filter.ts"
 import { InterfaceCache, listInterfaces, type NetworkInterface } from "./interfaces.ts"
 import { monitorLinks } from "./link-monitor.ts"
-import { done, type SyscallResult } from "./outcome.ts"
+import { syscallSuccess, type SyscallResult } from "./outcome.ts"
 import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSocket } from "./packet-socket.ts"
 import type { Cancel, RawLoop } from "./raw-loop.ts"
 
@@ -14,7 +14,7 @@ export interface PacketPort {
 }
 
 /** Creates the packet port for the thread that runs `loop`. */
-export function packetPort(loop: RawLoop): PacketPort {
+export function createPacketPort(loop: RawLoop): PacketPort {
   const watchers = new Set<() => void>()
   const sockets = new Set<PacketSocket>()
   const cache = new InterfaceCache(loop.descriptors)
@@ -22,7 +22,7 @@ export function packetPort(loop: RawLoop): PacketPort {
 
   /** Starts the shared link monitor on first use. A packet socket does not report that its interface was deleted. */
   const ensureMonitor = (): SyscallResult<void> => {
-    if (stopMonitor !== undefined) return done
+    if (stopMonitor !== undefined) return syscallSuccess
     const monitor = monitorLinks(loop, {
       changed: () => {
         for (const changed of watchers) changed()
@@ -35,7 +35,7 @@ export function packetPort(loop: RawLoop): PacketPort {
     if (!monitor.ok) return monitor
     cache.invalidate(undefined)
     stopMonitor = monitor.value
-    return done
+    return syscallSuccess
   }
   const stopMonitorIfUnused = () => {
     if (watchers.size > 0 || sockets.size > 0) return

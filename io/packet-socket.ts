@@ -1,11 +1,20 @@
 import { type CaptureFilter, compileCaptureFilter } from "./capture-filter.ts"
-import { errno, etherType, family, level, messageFlag, packetOption, socketOption, socketType } from "./linux.ts"
-import { Memberships, membershipRequest } from "./memberships.ts"
-import { done, syscallFailure, type SyscallResult, type SystemError, systemError } from "./outcome.ts"
-import { filterProgram, type FrameKind } from "./packet-filters.ts"
+import {
+  errno,
+  etherType,
+  addressFamily,
+  socketLevel,
+  messageFlag,
+  packetOption,
+  socketOption,
+  socketType,
+} from "./linux.ts"
+import { Memberships, encodeMembershipRequest } from "./memberships.ts"
+import { syscallSuccess, toSyscallFailure, type SyscallResult, type SystemError, toSystemError } from "./outcome.ts"
+import { buildFilterProgram, type FrameKind } from "./packet-filters.ts"
 import type { RawLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
-import { addressOf, bind, receive, setsockopt, transmit } from "./system-calls.ts"
+import { getBufferAddress, bind, receive, setsockopt, transmit } from "./system-calls.ts"
 
 export interface PacketFilter {
   readonly interfaceIndex: number
@@ -56,17 +65,17 @@ export class PacketSocket {
   }
 
   send(frame: Uint8Array): SyscallResult<void> {
-    if (!this.#open) return syscallFailure("sending a frame", errno.noDevice)
-    if (frame.length > maxFrameBytes) return syscallFailure("sending a frame", errno.messageSize)
+    if (!this.#open) return toSyscallFailure("sending a frame", errno.noDevice)
+    if (frame.length > maxFrameBytes) return toSyscallFailure("sending a frame", errno.messageSize)
     // Reuse one buffer. V8 would otherwise move each small array off its heap for the system call.
     this.#out.set(frame)
     const sent = transmit(this.#fd, this.#out, frame.length, messageFlag.doNotWait | messageFlag.noSignal)
-    return sent < 0 ? syscallFailure("sending a frame", sent) : done
+    return sent < 0 ? toSyscallFailure("sending a frame", sent) : syscallSuccess
   }
 
   /** Joins an Ethernet multicast group. Idempotent. */
   joinGroup(mac: Uint8Array): SyscallResult<void> {
-    return this.#open ? this.#memberships.join(mac) : syscallFailure("joining a group", errno.noDevice)
+    return this.#open ? this.#memberships.join(mac) : toSyscallFailure("joining a group", errno.noDevice)
   }
 
   leaveGroup(mac: Uint8Array): void {
@@ -86,7 +95,7 @@ export class PacketSocket {
   onInterfaceRemoved(): void {
     if (!this.#open) return
     this.close()
-    this.#on.error(systemError(`interface ${this.interfaceIndex}`, errno.noDevice))
+    this.#on.error(toSystemError(`interface ${this.interfaceIndex}`, errno.noDevice))
   }
 
   /** Reads pending frames. Also called for POLLERR, because only a read clears the error. */
@@ -95,7 +104,7 @@ export class PacketSocket {
       const length = receive(this.#fd, this.#in, maxFrameBytes, messageFlag.doNotWait)
       if (length === errno.again) break
       if (length >= 0) this.#on.frame(this.#in.subarray(0, length))
-      else if (length !== errno.intr) this.#on.error(systemError("receiving frames", length))
+      else if (length !== errno.intr) this.#on.error(toSystemError("receiving frames", length))
     }
     this.#on.allRead?.()
   }
@@ -112,14 +121,14 @@ export function openPacketSocket(
   closed: (socket: PacketSocket) => void,
 ): SyscallResult<PacketSocket> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
-  const opened = openSocket(loop.descriptors, family.packet, type, 0)
+  const opened = openSocket(loop.descriptors, addressFamily.packet, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
   // Request 1 MiB. The kernel caps it at net.core.rmem_max.
-  setsockopt(fd, level.socket, socketOption.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
+  setsockopt(fd, socketLevel.socket, socketOption.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
   const failed =
     "frames" in at
-      ? (attachFilter(fd, filterProgram(at.frames, at.interfaceIndex)) ??
+      ? (attachFilter(fd, buildFilterProgram(at.frames, at.interfaceIndex)) ??
         setReceiveMode(fd, at) ??
         bindTo(fd, at.interfaceIndex, etherTypeOf[at.frames]))
       : (attachFilter(fd, compileCaptureFilter(at)) ?? bindTo(fd, at.interfaceIndex, etherType.all))
@@ -128,23 +137,23 @@ export function openPacketSocket(
   return failed
 }
 
-type Failure = ReturnType<typeof syscallFailure>
+type Failure = ReturnType<typeof toSyscallFailure>
 
 function attachFilter(fd: number, program: Buffer | undefined): Failure | undefined {
-  if (program === undefined) return syscallFailure("setting the packet filter", errno.invalid)
+  if (program === undefined) return toSyscallFailure("setting the packet filter", errno.invalid)
   const descriptor = Buffer.alloc(16)
   descriptor.writeUInt16LE(program.length / 8, 0)
-  descriptor.writeBigUInt64LE(addressOf(program), 8)
-  const result = setsockopt(fd, level.socket, socketOption.attachFilter, descriptor, descriptor.length)
-  return result < 0 ? syscallFailure("setting the packet filter", result) : undefined
+  descriptor.writeBigUInt64LE(getBufferAddress(program), 8)
+  const result = setsockopt(fd, socketLevel.socket, socketOption.attachFilter, descriptor, descriptor.length)
+  return result < 0 ? toSyscallFailure("setting the packet filter", result) : undefined
 }
 
 /** Enables promiscuous or all-multicast mode. The kernel counts references and releases this one on close. */
 function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): Failure | undefined {
   if (receive === undefined) return undefined
-  const request = membershipRequest(interfaceIndex, receive)
-  const result = setsockopt(fd, level.packet, packetOption.addMembership, request, request.length)
-  return result < 0 ? syscallFailure(`setting interface ${interfaceIndex} to ${receive}`, result) : undefined
+  const request = encodeMembershipRequest(interfaceIndex, receive)
+  const result = setsockopt(fd, socketLevel.packet, packetOption.addMembership, request, request.length)
+  return result < 0 ? toSyscallFailure(`setting interface ${interfaceIndex} to ${receive}`, result) : undefined
 }
 
 /** The EtherType to bind for each filter. Such a socket gets only incoming frames; outgoing ones need ETH_P_ALL. */
@@ -162,9 +171,9 @@ const etherTypeOf = {
 /** Binds the socket with a sockaddr_ll, whose protocol is in network byte order. */
 function bindTo(fd: number, interfaceIndex: number, protocol: number): Failure | undefined {
   const address = Buffer.alloc(20)
-  address.writeUInt16LE(family.packet, 0)
+  address.writeUInt16LE(addressFamily.packet, 0)
   address.writeUInt16BE(protocol, 2)
   address.writeInt32LE(interfaceIndex, 4)
   const result = bind(fd, address, address.length)
-  return result < 0 ? syscallFailure(`binding to interface ${interfaceIndex}`, result) : undefined
+  return result < 0 ? toSyscallFailure(`binding to interface ${interfaceIndex}`, result) : undefined
 }

@@ -1,6 +1,6 @@
 import v8 from "node:v8"
-import { realTimeLimit, scheduler } from "./linux.ts"
-import { done, syscallFailure, type SyscallResult } from "./outcome.ts"
+import { realTimeLimit, schedulingPolicy } from "./linux.ts"
+import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { Cancel, RawLoop } from "./raw-loop.ts"
 import { setLimit, setScheduler } from "./system-calls.ts"
 
@@ -48,11 +48,11 @@ export class ThreadPriority {
 
   /** Requests real-time priority. Without CAP_SYS_NICE, it returns EPERM and the priority is unchanged. */
   preferThisThread(): SyscallResult<void> {
-    if (this.#cancelCheck !== undefined) return done
+    if (this.#cancelCheck !== undefined) return syscallSuccess
     const result = this.#setPolicy(true)
     if (!result.ok) return result
     this.#scheduleCheck()
-    return done
+    return syscallSuccess
   }
 
   /** Returns to ordinary priority. */
@@ -66,13 +66,13 @@ export class ThreadPriority {
     if (realTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
       const limited = setLimit(realTimeLimit, new Uint8Array(seconds.buffer))
-      if (limited < 0) return syscallFailure("limiting real-time priority", limited)
+      if (limited < 0) return toSyscallFailure("limiting real-time priority", limited)
     }
-    const [policy, priority] = realTime ? [scheduler.roundRobin, 1] : [scheduler.ordinary, 0]
+    const [policy, priority] = realTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
     const result = setScheduler(0, policy, Uint8Array.of(priority, 0, 0, 0))
-    if (result < 0) return syscallFailure("requesting real-time priority", result)
+    if (result < 0) return toSyscallFailure("requesting real-time priority", result)
     this.#realTime = realTime
-    return done
+    return syscallSuccess
   }
 
   #scheduleCheck(): void {

@@ -1,8 +1,8 @@
-import { Descriptors, descriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
+import { Descriptors, createDescriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
 import { errno, pollEvent } from "./linux.ts"
-import { systemError } from "./outcome.ts"
+import { toSystemError } from "./outcome.ts"
 import { PollSet } from "./poll-set.ts"
-import { eventLoopDescriptor, poll } from "./system-calls.ts"
+import { getEventLoopDescriptor, poll } from "./system-calls.ts"
 
 export type Cancel = () => void
 
@@ -37,7 +37,7 @@ export class RawLoop {
   readonly #timeout = new Uint8Array(16)
   /** A view of the timeout as struct timespec. */
   readonly #timespec = new Uint32Array(this.#timeout.buffer)
-  readonly #wake = eventLoopDescriptor()
+  readonly #wake = getEventLoopDescriptor()
   readonly #timers: Timer[] = []
   #immediates: { run: (() => void) | undefined }[] = []
   #overflow: PollSet | undefined
@@ -123,7 +123,7 @@ export class RawLoop {
     const entries = this.#entries
     const events = this.#events
     const ready = poll(this.#pollEntries, entries.length + 1, this.#timeout, null)
-    if (ready < 0 && ready !== errno.intr) throw new Error(systemError("waiting for packets", ready).message)
+    if (ready < 0 && ready !== errno.intr) throw new Error(toSystemError("waiting for packets", ready).message)
     const woken = events[entryShorts - 1] !== 0
     if (ready > 0) {
       for (let i = 0; i < entries.length; i++) {
@@ -182,7 +182,7 @@ export class RawLoop {
  * Creates and starts the loop of the current worker thread. It first closes the `descriptors` that a previous worker
  * left open. Without a shared table, a terminated thread leaks its sockets.
  */
-export function createRawLoop(descriptors: SharedArrayBuffer = descriptorTable()): RawLoop {
+export function createRawLoop(descriptors: SharedArrayBuffer = createDescriptorTable()): RawLoop {
   closeLeakedDescriptors(descriptors)
   const loop = new RawLoop(new Descriptors(descriptors))
   loop.start()

@@ -1,4 +1,4 @@
-import { errno, family, messageFlag, netlinkType, routeType } from "./linux.ts"
+import { errno, addressFamily, messageFlag, netlinkType, routeType } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages } from "./netlink.ts"
 import {
   decodeRoute,
@@ -8,14 +8,14 @@ import {
   readFailedSequenceNumber,
   encodeRouteLookup,
   setSequenceNumber,
-  outInterfaceOf,
+  readOutputInterface,
   encodeRouteDump,
   encodeRouteRequest,
   encodeRuleDump,
   encodeRuleRequest,
 } from "./netlink-routes.ts"
-import { queryNetlink, bufferLength, dumpNetlink, filterStrictly, withNetlink } from "./netlink-socket.ts"
-import { done, type SyscallResult, plainSyscallFailure } from "./outcome.ts"
+import { queryNetlink, netlinkBufferBytes, dumpNetlink, enableStrictChecking, withNetlink } from "./netlink-socket.ts"
+import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
 import { interfaceIndex, receive, transmit } from "./system-calls.ts"
 
 export type RoutingChange =
@@ -42,7 +42,7 @@ export interface RoutingPort {
 }
 
 /** Creates synchronous access to the kernel's routes and rules. `protocol` tags the entries that it manages. */
-export const routingPort = (protocol: number): RoutingPort => ({
+export const createRoutingPort = (protocol: number): RoutingPort => ({
   listOwned: () => ours(protocol),
   apply: (changes) => apply(changes, protocol),
   reach,
@@ -53,10 +53,10 @@ const batchSize = 128
 
 function ours(protocol: number): ReturnType<RoutingPort["listOwned"]> {
   return withNetlink((fd) => {
-    filterStrictly(fd)
+    enableStrictChecking(fd)
     const routes: KernelRoute[] = []
     const rules: KernelRule[] = []
-    for (const one of [family.ipv4, family.ipv6]) {
+    for (const one of [addressFamily.ipv4, addressFamily.ipv6]) {
       const someRoutes = dumpNetlink(fd, encodeRouteDump(one, protocol), netlinkType.newRoute, decodeRoute)
       if (!someRoutes.ok) return someRoutes
       const someRules = dumpNetlink(fd, encodeRuleDump(one), netlinkType.newRule, decodeRule)
@@ -90,14 +90,14 @@ function applyBatch(
   })
   const bytes = Buffer.concat(requests.filter((request) => request !== undefined))
   const sent = bytes.length === 0 ? 0 : transmit(fd, bytes, bytes.length, messageFlag.noSignal)
-  if (sent < 0) return plainSyscallFailure("changing routes", sent)
+  if (sent < 0) return toPlainSyscallFailure("changing routes", sent)
   const failed = failures(fd)
   if (!failed.ok) return failed
   const outcomes = batch.map((change, i) => {
     const result = requests[i] === undefined ? errno.invalid : (failed.value.get(i) ?? 0)
     const already = change.kind === "set-rule" ? [errno.exists] : [errno.noProcess, errno.noEntry]
     const harmless = change.kind !== "set-route" && already.some((one) => one === result)
-    return result === 0 || harmless ? done : plainSyscallFailure(describe(change), result)
+    return result === 0 || harmless ? syscallSuccess : toPlainSyscallFailure(describe(change), result)
   })
   return { ok: true, value: outcomes }
 }
@@ -105,12 +105,12 @@ function applyBatch(
 /** Reads the pending errors, by sequence number. */
 function failures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
   const found = new Map<number, number>()
-  const buffer = new Uint8Array(bufferLength)
+  const buffer = new Uint8Array(netlinkBufferBytes)
   for (;;) {
-    const length = receive(fd, buffer, bufferLength, messageFlag.doNotWait)
+    const length = receive(fd, buffer, netlinkBufferBytes, messageFlag.doNotWait)
     if (length === errno.intr) continue
     if (length === errno.again) return { ok: true, value: found }
-    if (length < 0) return plainSyscallFailure("changing routes", length)
+    if (length < 0) return toPlainSyscallFailure("changing routes", length)
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
       if (type === netlinkType.error) found.set(readFailedSequenceNumber(body), readNetlinkError(body))
     }
@@ -140,9 +140,9 @@ function describe(change: RoutingChange): string {
 function reach(address: string, device?: string): SyscallResult<RouteLookupResult> {
   const index = device === undefined ? undefined : interfaceIndex(device)
   const operation = `looking up the route to ${address}`
-  if (index !== undefined && index <= 0) return plainSyscallFailure(`${operation} by "${device}"`, errno.noDevice)
+  if (index !== undefined && index <= 0) return toPlainSyscallFailure(`${operation} by "${device}"`, errno.noDevice)
   const request = encodeRouteLookup(address, index)
-  if (request === undefined) return plainSyscallFailure(operation, errno.invalid)
+  if (request === undefined) return toPlainSyscallFailure(operation, errno.invalid)
   return withNetlink((fd) => {
     const answer = queryNetlink(fd, request, netlinkType.newRoute, operation)
     return answer.ok ? reachIn(answer.value, address) : answer
@@ -152,7 +152,7 @@ function reach(address: string, device?: string): SyscallResult<RouteLookupResul
 function reachIn(body: DataView, address: string): SyscallResult<RouteLookupResult> {
   const route = decodeRoute(body)
   const [hop] = route?.nextHops ?? []
-  const out = outInterfaceOf(body)
+  const out = readOutputInterface(body)
   if (route?.type === routeType.local) {
     return { ok: false, error: { code: "EADDRINUSE", message: `${address} is an address of this host` } }
   }

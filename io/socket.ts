@@ -1,6 +1,6 @@
 import type { Descriptors } from "./descriptors.ts"
 import { errno } from "./linux.ts"
-import { syscallFailure, type SyscallResult } from "./outcome.ts"
+import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { closeDescriptor, socket } from "./system-calls.ts"
 
 /** Opens a socket and records it in the thread's table. Close it with `descriptors.close`. */
@@ -11,8 +11,8 @@ export function openSocket(
   protocol: number,
 ): SyscallResult<number> {
   const fd = socket(family, type, protocol)
-  if (fd < 0) return syscallFailure("opening a socket", fd)
+  if (fd < 0) return toSyscallFailure("opening a socket", fd)
   if (descriptors.keep(fd)) return { ok: true, value: fd }
   closeDescriptor(fd)
-  return syscallFailure("opening a socket: the thread's descriptor table is full", errno.tooManyFiles)
+  return toSyscallFailure("opening a socket: the thread's descriptor table is full", errno.tooManyFiles)
 }

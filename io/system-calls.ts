@@ -81,13 +81,13 @@ export const poll = native<[entries: Uint8Array, count: number, timeout: Uint8Ar
 )
 
 /** Returns the memory address of a buffer. The caller must keep the buffer alive while the kernel uses the address. */
-export const addressOf = (bytes: Uint8Array): bigint => koffi.address(bytes)
+export const getBufferAddress = (bytes: Uint8Array): bigint => koffi.address(bytes)
 
 /**
  * Returns libuv's backend descriptor, which is readable when this thread's event loop has work.
  * @throws {Error} if the thread has no event loop.
  */
-export function eventLoopDescriptor(): number {
+export function getEventLoopDescriptor(): number {
   const loop: unknown[] = [null]
   const environment = (koffi as unknown as { node: { env: unknown } }).node.env
   const find = self.func("int napi_get_uv_event_loop(void *env, _Out_ void **loop)") as Call<[unknown, unknown[]]>

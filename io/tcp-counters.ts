@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs"
 export type TcpCounters = ReadonlyMap<string, number>
 
 /** Reads the counters of this thread's network namespace. Returns an empty map on failure. */
-export function tcpCounters(): TcpCounters {
+export function readTcpCounters(): TcpCounters {
   try {
     return parseTcpExt(readFileSync("/proc/thread-self/net/netstat", "utf8"))
   } catch {

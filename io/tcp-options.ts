@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { addressBytes } from "./ip-address.ts"
-import { errno, family, ipOption, ipv6Option, level, socketOption, tcpOption } from "./linux.ts"
-import { done, type SyscallResult, plainSyscallFailure, type SystemError } from "./outcome.ts"
+import { parseAddressBytes } from "./ip-address.ts"
+import { errno, addressFamily, ipOption, ipv6Option, socketLevel, socketOption, tcpOption } from "./linux.ts"
+import { syscallSuccess, type SyscallResult, toPlainSyscallFailure, type SystemError } from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
 /** Options to set before a TCP socket connects or listens. `TcpTarget` in `supervision/environment.ts` documents them. */
@@ -33,20 +33,21 @@ export function setTcpOptions(
   const { device, ttl, minimumTtl } = rest
   const isIpv6 = peer.includes(":")
   const [atLevel, hops, minimum] = isIpv6
-    ? [level.ipv6, ipv6Option.unicastHops, ipv6Option.minimumHopCount]
-    : [level.ip, ipOption.ttl, ipOption.minimumTtl]
+    ? [socketLevel.ipv6, ipv6Option.unicastHops, ipv6Option.minimumHopCount]
+    : [socketLevel.ip, ipOption.ttl, ipOption.minimumTtl]
   const steps: readonly (() => SyscallResult<void>)[] = [
-    () => (device === undefined ? done : bindToDevice(fd, device)),
-    () => (ttl === undefined ? done : setIntegerOption(fd, atLevel, hops, ttl, "the outgoing TTL")),
-    () => (minimumTtl === undefined ? done : setIntegerOption(fd, atLevel, minimum, minimumTtl, "the minimum TTL")),
-    () => (md5Password === undefined ? done : setMd5Key(fd, peer, md5Password)),
-    () => (authentication === undefined ? done : addAuthenticationKey(fd, peer, authentication)),
+    () => (device === undefined ? syscallSuccess : bindToDevice(fd, device)),
+    () => (ttl === undefined ? syscallSuccess : setIntegerOption(fd, atLevel, hops, ttl, "the outgoing TTL")),
+    () =>
+      minimumTtl === undefined ? syscallSuccess : setIntegerOption(fd, atLevel, minimum, minimumTtl, "the minimum TTL"),
+    () => (md5Password === undefined ? syscallSuccess : setMd5Key(fd, peer, md5Password)),
+    () => (authentication === undefined ? syscallSuccess : addAuthenticationKey(fd, peer, authentication)),
   ]
   for (const step of steps) {
     const result = step()
     if (!result.ok) return result
   }
-  return done
+  return syscallSuccess
 }
 
 export function setIntegerOption(
@@ -58,37 +59,39 @@ export function setIntegerOption(
 ): SyscallResult<void> {
   const bytes = new Uint8Array(Int32Array.of(value).buffer)
   const result = setsockopt(fd, at, option, bytes, bytes.length)
-  return result < 0 ? plainSyscallFailure(`setting ${description}`, result) : done
+  return result < 0 ? toPlainSyscallFailure(`setting ${description}`, result) : syscallSuccess
 }
 
 function bindToDevice(fd: number, name: string): SyscallResult<void> {
   const bytes = new TextEncoder().encode(`${name}\0`)
   const fits = bytes.length <= maxInterfaceNameBytes + 1
-  const result = fits ? setsockopt(fd, level.socket, socketOption.bindToDevice, bytes, bytes.length) : errno.noDevice
+  const result = fits
+    ? setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
+    : errno.noDevice
   if (result !== errno.noDevice)
-    return result < 0 ? plainSyscallFailure(`binding to network device "${name}"`, result) : done
-  return deviceMissing(name)
+    return result < 0 ? toPlainSyscallFailure(`binding to network device "${name}"`, result) : syscallSuccess
+  return toMissingDeviceFailure(name)
 }
 
-export const deviceMissing = (name: string): { readonly ok: false; readonly error: SystemError } => ({
+export const toMissingDeviceFailure = (name: string): { readonly ok: false; readonly error: SystemError } => ({
   ok: false,
   error: { code: "ENODEV", message: `network device "${name}" doesn't exist on this host` },
 })
 
-export function bindTo(fd: number, address: string, port: number): SyscallResult<void> {
-  const bytes = socketAddress(address, port)
+export function bindSocket(fd: number, address: string, port: number): SyscallResult<void> {
+  const bytes = encodeSocketAddress(address, port)
   const result = bytes === undefined ? errno.invalid : bind(fd, bytes, bytes.length)
-  return result < 0 ? plainSyscallFailure(`binding to ${address} port ${port}`, result) : done
+  return result < 0 ? toPlainSyscallFailure(`binding to ${address} port ${port}`, result) : syscallSuccess
 }
 
 /** Sets the TCP MD5 key for a peer (RFC 2385). An empty password removes it. */
 export function setMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
   const signature = encodeMd5Key(peer, password)
   if (signature === undefined) return tooLong("a TCP MD5 password")
-  const result = setsockopt(fd, level.tcp, tcpOption.md5Signature, signature, signature.length)
+  const result = setsockopt(fd, socketLevel.tcp, tcpOption.md5Signature, signature, signature.length)
   signature.fill(0)
   if (result !== errno.noProtocolOption)
-    return result < 0 ? plainSyscallFailure("setting a TCP MD5 password", result) : done
+    return result < 0 ? toPlainSyscallFailure("setting a TCP MD5 password", result) : syscallSuccess
   return unsupportedByKernel("TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
 }
 
@@ -96,7 +99,9 @@ export function setMd5Key(fd: number, peer: string, password: string): SyscallRe
  * Returns a function that replaces a peer's key on a listening socket. It removes the old key first, because MD5 and
  * TCP-AO exclude each other.
  */
-export function listenerKeys(fd: number): (peer: string, key: Pick<TcpOptions, Kind>) => SyscallResult<void> {
+export function createListenerKeySetter(
+  fd: number,
+): (peer: string, key: Pick<TcpOptions, Kind>) => SyscallResult<void> {
   const known = new Map<string, Pick<TcpOptions, Kind>>()
   return (peer, { md5Password, authentication }) => {
     const before = known.get(peer) ?? {}
@@ -118,7 +123,7 @@ export function listenerKeys(fd: number): (peer: string, key: Pick<TcpOptions, K
       if (!set.ok) return set
     }
     known.set(peer, omitUndefined({ md5Password, authentication }))
-    return done
+    return syscallSuccess
   }
 }
 type Kind = "md5Password" | "authentication"
@@ -126,9 +131,9 @@ type Kind = "md5Password" | "authentication"
 function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): SyscallResult<void> {
   const request = encodeAoKeyRemoval(peer, key)
   const description = "removing a TCP-AO key"
-  if (request === undefined) return plainSyscallFailure(description, errno.invalid)
-  const result = setsockopt(fd, level.tcp, tcpOption.removeAuthenticationKey, request, request.length)
-  return result < 0 && result !== errno.noEntry ? plainSyscallFailure(description, result) : done
+  if (request === undefined) return toPlainSyscallFailure(description, errno.invalid)
+  const result = setsockopt(fd, socketLevel.tcp, tcpOption.removeAuthenticationKey, request, request.length)
+  return result < 0 && result !== errno.noEntry ? toPlainSyscallFailure(description, result) : syscallSuccess
 }
 
 /** Adds a TCP-AO key (RFC 5925). On a connecting socket, it becomes the current key in both directions. */
@@ -140,9 +145,10 @@ function addAuthenticationKey(
 ): SyscallResult<void> {
   const request = encodeAoKey(peer, key, use)
   if (request === undefined) return tooLong("a TCP-AO key")
-  const result = setsockopt(fd, level.tcp, tcpOption.addAuthenticationKey, request, request.length)
+  const result = setsockopt(fd, socketLevel.tcp, tcpOption.addAuthenticationKey, request, request.length)
   request.fill(0)
-  if (result !== errno.noProtocolOption) return result < 0 ? plainSyscallFailure("setting a TCP-AO key", result) : done
+  if (result !== errno.noProtocolOption)
+    return result < 0 ? toPlainSyscallFailure("setting a TCP-AO key", result) : syscallSuccess
   return unsupportedByKernel("TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
 }
 
@@ -157,7 +163,7 @@ const unsupportedByKernel = (description: string): SyscallResult<void> => ({
 
 /** Encodes a struct tcp_md5sig. Returns undefined if the password is too long. */
 export function encodeMd5Key(peer: string, password: string): Uint8Array | undefined {
-  const address = socketAddress(peer, 0)
+  const address = encodeSocketAddress(peer, 0)
   const key = new TextEncoder().encode(password)
   if (address === undefined || key.length > maxKeyBytes) return undefined
   const bytes = Buffer.alloc(216)
@@ -181,7 +187,7 @@ export function encodeAoKey(
   key: TcpAoKey,
   use: "connecting" | "listening" = "connecting",
 ): Uint8Array | undefined {
-  const address = socketAddress(peer, 0)
+  const address = encodeSocketAddress(peer, 0)
   const secret = new TextEncoder().encode(key.key)
   if (address === undefined || secret.length === 0 || secret.length > maxKeyBytes) return undefined
   const bytes = Buffer.alloc(288)
@@ -198,7 +204,7 @@ export function encodeAoKeyRemoval(
   peer: string,
   { sendId, receiveId }: Pick<TcpAoKey, "sendId" | "receiveId">,
 ): Uint8Array | undefined {
-  const address = socketAddress(peer, 0)
+  const address = encodeSocketAddress(peer, 0)
   if (address === undefined) return undefined
   const bytes = Buffer.alloc(144)
   bytes.set(address)
@@ -207,11 +213,11 @@ export function encodeAoKeyRemoval(
 }
 
 /** Encodes a sockaddr_in or sockaddr_in6. A link-local address uses the device that the socket is bound to. */
-export function socketAddress(address: string, port: number): Uint8Array | undefined {
-  const ip = addressBytes(address)
+export function encodeSocketAddress(address: string, port: number): Uint8Array | undefined {
+  const ip = parseAddressBytes(address)
   if (ip === undefined) return undefined
   const bytes = Buffer.alloc(ip.length === 4 ? 16 : 28)
-  bytes.writeUInt16LE(ip.length === 4 ? family.ipv4 : family.ipv6, 0)
+  bytes.writeUInt16LE(ip.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   bytes.writeUInt16BE(port, 2)
   bytes.set(ip, ip.length === 4 ? 4 : 8)
   return bytes

@@ -1,10 +1,10 @@
 import net from "node:net"
 import { discoverRouter } from "./link-routers.ts"
-import { errno, family, ipv6Option, level, socketOption, socketType } from "./linux.ts"
-import { done, type SyscallResult, plainSyscallFailure } from "./outcome.ts"
+import { errno, addressFamily, ipv6Option, socketLevel, socketOption, socketType } from "./linux.ts"
+import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
 import { closeDescriptor, interfaceIndex, listen, socket } from "./system-calls.ts"
-import { explainConnectTimeout, tcpCounters } from "./tcp-counters.ts"
-import { bindTo, listenerKeys, setIntegerOption, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
+import { explainConnectTimeout, readTcpCounters } from "./tcp-counters.ts"
+import { bindSocket, createListenerKeySetter, setIntegerOption, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
 
 export interface TcpTarget extends TcpOptions {
   readonly address: string
@@ -40,13 +40,13 @@ export function prepareTcp(to: TcpTarget): SyscallResult<PreparedTcp> {
   }
   const signed = to.md5Password !== undefined ? "md5" : to.authentication !== undefined ? "ao" : undefined
   const securityOptions = { signed, minimumTtl: to.minimumTtl } as const
-  const before = tcpCounters()
+  const before = readTcpCounters()
   return {
     ok: true,
     value: {
       socket: new net.Socket({ fd, readable: true, writable: true, allowHalfOpen: true }),
       host: zoned.value,
-      explain: () => explainConnectTimeout(securityOptions, before, tcpCounters()),
+      explain: () => explainConnectTimeout(securityOptions, before, readTcpCounters()),
     },
   }
 }
@@ -74,7 +74,7 @@ function hostOf({ address, device, unnumbered }: TcpTarget): SyscallResult<strin
  */
 export const tcpWithOptions = {
   prepare: prepareTcp,
-  prepareListener: listenTcp,
+  prepareListener: listenTcpWithOptions,
   tcpMd5: true,
   /** True if the kernel supports TCP-AO. */
   get tcpAo() {
@@ -108,7 +108,7 @@ interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
 }
 
 /** Opens a listening socket. Accepted connections inherit its options and their peer's key. */
-export function listenTcp(at: ListenAt): Promise<SyscallResult<TcpListener>> {
+export function listenTcpWithOptions(at: ListenAt): Promise<SyscallResult<TcpListener>> {
   const opened = openStream(at.address)
   if (!opened.ok) return Promise.resolve(opened)
   const fd = opened.value
@@ -126,9 +126,9 @@ export function listenTcp(at: ListenAt): Promise<SyscallResult<TcpListener>> {
     server.listen({ fd }, () => {
       const local = server.address()
       const port = local === null || typeof local === "string" ? at.port : local.port
-      const keys = listenerKeys(fd)
+      const keys = createListenerKeySetter(fd)
       const setKey: TcpListener["setKey"] = (peer, key) =>
-        open ? keys(peer, key) : plainSyscallFailure("setting the key of a peer", errno.badDescriptor)
+        open ? keys(peer, key) : toPlainSyscallFailure("setting the key of a peer", errno.badDescriptor)
       resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
     })
   })
@@ -136,7 +136,7 @@ export function listenTcp(at: ListenAt): Promise<SyscallResult<TcpListener>> {
 
 function setMinimumTtl(socket: net.Socket, minimumTtl: number): SyscallResult<void> {
   const fd = descriptorOf(socket)
-  if (fd === undefined) return plainSyscallFailure("setting the minimum TTL", errno.badDescriptor)
+  if (fd === undefined) return toPlainSyscallFailure("setting the minimum TTL", errno.badDescriptor)
   return setTcpOptions(fd, { minimumTtl }, socket.localAddress ?? "")
 }
 
@@ -148,20 +148,22 @@ function descriptorOf(socket: net.Socket): number | undefined {
 
 function startListening(fd: number, at: ListenAt): SyscallResult<void> {
   // Without SO_REUSEADDR, connections in TIME_WAIT would block the port after a restart.
-  const reusable = setIntegerOption(fd, level.socket, socketOption.reuseAddress, 1, "SO_REUSEADDR")
+  const reusable = setIntegerOption(fd, socketLevel.socket, socketOption.reuseAddress, 1, "SO_REUSEADDR")
   const single =
-    reusable.ok && at.onlyIpv6 === true ? setIntegerOption(fd, level.ipv6, ipv6Option.only, 1, "IPv6 alone") : reusable
+    reusable.ok && at.onlyIpv6 === true
+      ? setIntegerOption(fd, socketLevel.ipv6, ipv6Option.only, 1, "IPv6 alone")
+      : reusable
   const ready = single.ok ? setTcpOptions(fd, at, at.address) : single
-  const bound = ready.ok ? bindTo(fd, at.address, at.port) : ready
+  const bound = ready.ok ? bindSocket(fd, at.address, at.port) : ready
   if (!bound.ok) return bound
   const result = listen(fd, 128)
-  return result < 0 ? plainSyscallFailure(`listening on ${at.address} port ${at.port}`, result) : done
+  return result < 0 ? toPlainSyscallFailure(`listening on ${at.address} port ${at.port}`, result) : syscallSuccess
 }
 
 function openStream(address: string): SyscallResult<number> {
   const type = socketType.stream | socketType.nonBlocking | socketType.closeOnExec
-  const fd = socket(address.includes(":") ? family.ipv6 : family.ipv4, type, 0)
-  return fd < 0 ? plainSyscallFailure("opening a TCP socket", fd) : { ok: true, value: fd }
+  const fd = socket(address.includes(":") ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
+  return fd < 0 ? toPlainSyscallFailure("opening a TCP socket", fd) : { ok: true, value: fd }
 }
 
 function bindSource(fd: number, address: string, source: string): SyscallResult<void> {
@@ -169,7 +171,7 @@ function bindSource(fd: number, address: string, source: string): SyscallResult<
     const message = `source address ${source} and ${address} are of different families`
     return { ok: false, error: { code: "EINVAL", message } }
   }
-  const bound = bindTo(fd, source, 0)
+  const bound = bindSocket(fd, source, 0)
   if (bound.ok || bound.error.code !== "EADDRNOTAVAIL") return bound
   return { ok: false, error: { code: "EADDRNOTAVAIL", message: `address "${source}" doesn't exist on this host` } }
 }

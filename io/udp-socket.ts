@@ -1,9 +1,18 @@
-import { addressBytes, addressText } from "./ip-address.ts"
-import { errno, family, ipOption, ipv6Option, level, messageFlag, socketOption, socketType } from "./linux.ts"
-import { done, syscallFailure, type SyscallResult, type SystemError, systemError } from "./outcome.ts"
+import { parseAddressBytes, formatAddress } from "./ip-address.ts"
+import {
+  errno,
+  addressFamily,
+  ipOption,
+  ipv6Option,
+  socketLevel,
+  messageFlag,
+  socketOption,
+  socketType,
+} from "./linux.ts"
+import { syscallSuccess, toSyscallFailure, type SyscallResult, type SystemError, toSystemError } from "./outcome.ts"
 import type { RawLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
-import { addressOf, bind, receiveMessage, setsockopt, transmitTo } from "./system-calls.ts"
+import { getBufferAddress, bind, receiveMessage, setsockopt, transmitTo } from "./system-calls.ts"
 
 export interface Endpoint {
   readonly address: string
@@ -30,7 +39,7 @@ export interface DatagramPort {
 }
 
 /** Creates the datagram port for the thread that runs `loop`. */
-export const datagramPort = (loop: RawLoop): DatagramPort => ({ open: (at, on) => openUdpSocket(loop, at, on) })
+export const createDatagramPort = (loop: RawLoop): DatagramPort => ({ open: (at, on) => openUdpSocket(loop, at, on) })
 
 /** Longer received datagrams are truncated. */
 const maxDatagramBytes = 2048
@@ -59,7 +68,7 @@ export class UdpSocket {
   #target: { readonly to: Endpoint; readonly address: Uint8Array } | undefined
   #open = true
 
-  /** Do not call this directly. Use `datagramPort`. */
+  /** Do not call this directly. Use `createDatagramPort`. */
   constructor(fd: number, version: Version, loop: RawLoop, on: DatagramHandlers) {
     this.#fd = fd
     this.#version = version
@@ -70,15 +79,15 @@ export class UdpSocket {
   }
 
   send(bytes: Uint8Array, to: Endpoint, scopeId = 0): SyscallResult<void> {
-    if (!this.#open) return syscallFailure("sending a datagram", errno.badDescriptor)
-    if (bytes.length > maxDatagramBytes) return syscallFailure("sending a datagram", errno.messageSize)
+    if (!this.#open) return toSyscallFailure("sending a datagram", errno.badDescriptor)
+    if (bytes.length > maxDatagramBytes) return toSyscallFailure("sending a datagram", errno.messageSize)
     const address = this.#addressOf(to)
-    if (address === undefined) return syscallFailure(`sending a datagram to ${to.address}`, errno.invalid)
+    if (address === undefined) return toSyscallFailure(`sending a datagram to ${to.address}`, errno.invalid)
     if (this.#version === 6) new DataView(address.buffer, address.byteOffset).setUint32(scopeIdAt, scopeId, true)
     this.#out.set(bytes)
     const flags = messageFlag.doNotWait | messageFlag.noSignal
     const sent = transmitTo(this.#fd, this.#out, bytes.length, flags, address, address.length)
-    return sent < 0 ? syscallFailure(`sending a datagram to ${to.address}`, sent) : done
+    return sent < 0 ? toSyscallFailure(`sending a datagram to ${to.address}`, sent) : syscallSuccess
   }
 
   close(): void {
@@ -102,17 +111,17 @@ export class UdpSocket {
       const length = this.#incoming.receive(this.#fd)
       if (length === errno.again) return
       if (length >= 0) this.#on.datagram(this.#incoming.bytes(length), this.#incoming.from(), this.#incoming.arrival())
-      else if (length !== errno.intr) this.#on.error(systemError("receiving datagrams", length))
+      else if (length !== errno.intr) this.#on.error(toSystemError("receiving datagrams", length))
     }
   }
 }
 
 function openUdpSocket(loop: RawLoop, at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket> {
   const address = socketAddress(at)
-  if (address === undefined) return syscallFailure(`binding to ${at.address} port ${at.port}`, errno.invalid)
+  if (address === undefined) return toSyscallFailure(`binding to ${at.address} port ${at.port}`, errno.invalid)
   const version = versionOf(at.address)
   const type = socketType.datagram | socketType.nonBlocking | socketType.closeOnExec
-  const opened = openSocket(loop.descriptors, version === 6 ? family.ipv6 : family.ipv4, type, 0)
+  const opened = openSocket(loop.descriptors, version === 6 ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
   const failed =
@@ -124,30 +133,30 @@ function openUdpSocket(loop: RawLoop, at: DatagramBinding, on: DatagramHandlers)
 
 const versionOf = (address: string): Version => (address.includes(":") ? 6 : 4)
 
-type Failure = ReturnType<typeof syscallFailure>
+type Failure = ReturnType<typeof toSyscallFailure>
 
 function setOptions(fd: number, version: Version, ttl: number): Failure | undefined {
-  const common = [[level.socket, socketOption.priority, highPriority]] as const
+  const common = [[socketLevel.socket, socketOption.priority, highPriority]] as const
   const own =
     version === 4
       ? ([
-          [level.ip, ipOption.typeOfService, internetworkControl],
-          [level.ip, ipOption.ttl, ttl],
-          [level.ip, ipOption.receiveTtl, 1],
-          [level.ip, ipOption.packetInfo, 1],
+          [socketLevel.ip, ipOption.typeOfService, internetworkControl],
+          [socketLevel.ip, ipOption.ttl, ttl],
+          [socketLevel.ip, ipOption.receiveTtl, 1],
+          [socketLevel.ip, ipOption.packetInfo, 1],
         ] as const)
       : ([
-          [level.ipv6, ipv6Option.only, 1],
-          [level.ipv6, ipv6Option.trafficClass, internetworkControl],
-          [level.ipv6, ipv6Option.unicastHops, ttl],
-          [level.ipv6, ipv6Option.receiveHopLimit, 1],
-          [level.ipv6, ipv6Option.receivePacketInfo, 1],
+          [socketLevel.ipv6, ipv6Option.only, 1],
+          [socketLevel.ipv6, ipv6Option.trafficClass, internetworkControl],
+          [socketLevel.ipv6, ipv6Option.unicastHops, ttl],
+          [socketLevel.ipv6, ipv6Option.receiveHopLimit, 1],
+          [socketLevel.ipv6, ipv6Option.receivePacketInfo, 1],
         ] as const)
   // Set IP_TOS first, because it overwrites SO_PRIORITY.
   for (const [at, option, value] of [...own, ...common]) {
     const bytes = new Uint8Array(Int32Array.of(value).buffer)
     const result = setsockopt(fd, at, option, bytes, bytes.length)
-    if (result < 0) return syscallFailure("setting the options of a UDP socket", result)
+    if (result < 0) return toSyscallFailure("setting the options of a UDP socket", result)
   }
   return undefined
 }
@@ -155,28 +164,28 @@ function setOptions(fd: number, version: Version, ttl: number): Failure | undefi
 function share(fd: number, shared: true | undefined): Failure | undefined {
   if (shared === undefined) return undefined
   const bytes = new Uint8Array(Int32Array.of(1).buffer)
-  const result = setsockopt(fd, level.socket, socketOption.reuseAddress, bytes, bytes.length)
-  return result < 0 ? syscallFailure("sharing the port of a UDP socket", result) : undefined
+  const result = setsockopt(fd, socketLevel.socket, socketOption.reuseAddress, bytes, bytes.length)
+  return result < 0 ? toSyscallFailure("sharing the port of a UDP socket", result) : undefined
 }
 
 function bindToDevice(fd: number, name: string | undefined): Failure | undefined {
   if (name === undefined) return undefined
   const bytes = new TextEncoder().encode(`${name}\0`)
-  const result = setsockopt(fd, level.socket, socketOption.bindToDevice, bytes, bytes.length)
-  return result < 0 ? syscallFailure(`binding to interface ${name}`, result) : undefined
+  const result = setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
+  return result < 0 ? toSyscallFailure(`binding to interface ${name}`, result) : undefined
 }
 
 function bindTo(fd: number, { address, port }: Endpoint, bytes: Uint8Array): Failure | undefined {
   const result = bind(fd, bytes, bytes.length)
-  return result < 0 ? syscallFailure(`binding to ${address} port ${port}`, result) : undefined
+  return result < 0 ? toSyscallFailure(`binding to ${address} port ${port}`, result) : undefined
 }
 
 /** Encodes a sockaddr_in or sockaddr_in6. A link-local address needs no scope if the socket is bound to its interface. */
 function socketAddress({ address, port }: Endpoint): Uint8Array | undefined {
-  const ip = addressBytes(address)
+  const ip = parseAddressBytes(address)
   if (ip === undefined || !Number.isInteger(port) || port < 0 || port > 0xffff) return undefined
   const bytes = Buffer.alloc(ip.length === 4 ? 16 : 28)
-  bytes.writeUInt16LE(ip.length === 4 ? family.ipv4 : family.ipv6, 0)
+  bytes.writeUInt16LE(ip.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   bytes.writeUInt16BE(port, 2)
   bytes.set(ip, ip.length === 4 ? 4 : 8)
   return bytes
@@ -198,7 +207,7 @@ class ReceiveBuffer {
 
   constructor(version: Version) {
     this.#version = version
-    const base = addressOf(this.#memory)
+    const base = getBufferAddress(this.#memory)
     this.#memory.writeBigUInt64LE(base + BigInt(dataAt), iovecAt)
     this.#memory.writeBigUInt64LE(BigInt(maxDatagramBytes), iovecAt + 8)
     this.#header.writeBigUInt64LE(base + BigInt(nameAt), 0)
@@ -242,9 +251,12 @@ class ReceiveBuffer {
   }
 
   #addressAt(at: number): string {
-    return addressText(this.#memory.subarray(at, at + (this.#version === 4 ? 4 : 16)))
+    return formatAddress(this.#memory.subarray(at, at + (this.#version === 4 ? 4 : 16)))
   }
 }
 
-const ttlOption = { 4: `${level.ip} ${ipOption.ttl}`, 6: `${level.ipv6} ${ipv6Option.hopLimit}` } as const
-const infoOption = { 4: `${level.ip} ${ipOption.packetInfo}`, 6: `${level.ipv6} ${ipv6Option.packetInfo}` } as const
+const ttlOption = { 4: `${socketLevel.ip} ${ipOption.ttl}`, 6: `${socketLevel.ipv6} ${ipv6Option.hopLimit}` } as const
+const infoOption = {
+  4: `${socketLevel.ip} ${ipOption.packetInfo}`,
+  6: `${socketLevel.ipv6} ${ipv6Option.packetInfo}`,
+} as const

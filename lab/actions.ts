@@ -1,11 +1,11 @@
 import type { SpeakerStatus } from "../actors/announcer/messages.ts"
 import { fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
-import { type LabClient, namespaceClient } from "./client.ts"
+import { type LabClient, createNamespaceClient } from "./client.ts"
 import type { Lab } from "./lab.ts"
-import { debugSocket } from "../admin/connect/local-labs.ts"
-import { configuration, service } from "./objects.ts"
-import { serviceIps } from "./observe.ts"
-import { kernelNextHops, routerRoutes } from "./router.ts"
+import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { buildLabConfiguration, buildService } from "./objects.ts"
+import { getServiceIps } from "./observe.ts"
+import { readKernelNextHops, readRouterRoutes } from "./router.ts"
 import { until } from "./wait.ts"
 
 /** Actions on a lab, for the demo, the keys and the tests. Each wait throws a UserError on timeout. */
@@ -13,19 +13,19 @@ import { until } from "./wait.ts"
 /** The network of a lab or a development cluster. */
 export type LabSegment = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
 
-const clientOf = ({ network, layout }: LabSegment): LabClient => network?.client ?? namespaceClient(layout)
+const clientOf = ({ network, layout }: LabSegment): LabClient => network?.client ?? createNamespaceClient(layout)
 
 /** Applies the lab's pools, advertisements and BGP peer. */
 export async function applyConfiguration(lab: Lab): Promise<void> {
-  for (const object of configuration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
+  for (const object of buildLabConfiguration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
 
 /** Waits until every running speaker has all others in its member list. Before that, they may elect different leaders. */
-export function speakersAgree(lab: Lab): Promise<string> {
+export function waitForSpeakersToAgree(lab: Lab): Promise<string> {
   const names = lab.layout.nodes.map(({ name }) => name).filter((name) => lab.processes.isRunning(name))
   return until("gossip to converge", 30_000, async () => {
     for (const name of names) {
-      const status = await fetchSpeakerStatus(debugSocket(lab.layout, name)).catch(() => undefined)
+      const status = await fetchSpeakerStatus(getDebugSocketPath(lab.layout, name)).catch(() => undefined)
       if (!status || typeof status.gossip === "string" || !status.gossip.settled) return undefined
       if (!names.every((other) => hasMember(status, other))) return undefined
     }
@@ -38,13 +38,13 @@ const hasMember = ({ gossip }: SpeakerStatus, name: string): boolean =>
 
 /** Creates a Service and waits for its address. */
 export async function addService(lab: Lab, name: string, pool?: string): Promise<string> {
-  await lab.kube.apply(service(name, pool))
-  return until(`an address for Service ${name}`, 30_000, () => addressOf(lab, name))
+  await lab.kube.apply(buildService(name, pool))
+  return until(`an address for Service ${name}`, 30_000, () => waitForAddress(lab, name))
 }
 
 /** Creates a dual-stack Service and waits for both addresses. */
 export async function addDualStackService(lab: Lab, name: string, pool?: string): Promise<DualStack> {
-  await lab.kube.apply(service(name, pool, true))
+  await lab.kube.apply(buildService(name, pool, true))
   return until(`two addresses for Service ${name}`, 30_000, async () => {
     const [ipv4, ipv6] = await addressesOf(lab, name)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
@@ -57,17 +57,17 @@ export interface DualStack {
 }
 
 /** Returns the first address of a Service in the default namespace, or undefined if it has none. */
-export const addressOf = async (lab: Lab, name: string): Promise<string | undefined> =>
+export const waitForAddress = async (lab: Lab, name: string): Promise<string | undefined> =>
   (await addressesOf(lab, name))[0]
 
 async function addressesOf(lab: Lab, name: string): Promise<readonly string[]> {
   const services = await lab.kube.list("/api/v1/namespaces/default/services")
   const found = services.find((one) => one.metadata.name === name)
-  return found === undefined ? [] : serviceIps(found)
+  return found === undefined ? [] : getServiceIps(found)
 }
 
 /** Waits until the client's request succeeds, and returns the response. */
-export function answered(lab: LabSegment, ip: string, limitMs = 30_000): Promise<string> {
+export function waitForHttpResponse(lab: LabSegment, ip: string, limitMs = 30_000): Promise<string> {
   return until(`an answer from ${ip}`, limitMs, async () => {
     const fetched = await clientOf(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
@@ -75,7 +75,7 @@ export function answered(lab: LabSegment, ip: string, limitMs = 30_000): Promise
 }
 
 /** Resolves the address by ARP or NDP until a node other than `not` replies, and returns that node. */
-export function arpAnswerer(
+export function waitForArpReply(
   lab: LabSegment,
   ip: string,
   options: { readonly not?: string; readonly limitMs?: number } = {},
@@ -96,14 +96,14 @@ export function arpAnswerer(
 }
 
 /** Waits until `node` answers for the address. */
-export function answersAgain(lab: LabSegment, ip: string, node: string): Promise<string> {
+export function waitForNodeToAnswer(lab: LabSegment, ip: string, node: string): Promise<string> {
   return until(`${node} to answer for ${ip}`, 15_000, async () =>
-    (await arpAnswerer(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
+    (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
 }
 
 /** Waits until BIRD has exactly these nodes as next hops for the prefix. */
-export function routedVia(
+export function waitForRoute(
   lab: LabSegment,
   prefix: string,
   nodes: readonly string[],
@@ -111,16 +111,16 @@ export function routedVia(
 ): Promise<string> {
   const wanted = hopsOf(lab, prefix, nodes)
   return until(`the router to have ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
-    const route = (await routerRoutes(lab.layout)).find((one) => one.prefix === prefix)
+    const route = (await readRouterRoutes(lab.layout)).find((one) => one.prefix === prefix)
     return route?.nextHops.join(" ") === wanted ? nodes.join(", ") : undefined
   })
 }
 
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
-export function spreadOver(lab: LabSegment, prefix: string, nodes: readonly string[]): Promise<string> {
+export function waitForEcmpRoute(lab: LabSegment, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = hopsOf(lab, prefix, nodes)
   return until(`the router's kernel to spread ${prefix} over ${nodes.join(", ")}`, 30_000, async () =>
-    (await kernelNextHops(lab.layout, prefix)).join(" ") === wanted ? nodes.join(", ") : undefined,
+    (await readKernelNextHops(lab.layout, prefix)).join(" ") === wanted ? nodes.join(", ") : undefined,
   )
 }
 

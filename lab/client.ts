@@ -1,4 +1,4 @@
-import type { Layout } from "./layout.ts"
+import type { LabLayout } from "./layout.ts"
 import { run } from "./run.ts"
 
 export interface ClientResponse {
@@ -18,7 +18,7 @@ export interface LabClient {
 }
 
 /** Returns the client that runs curl in a network namespace. */
-export const namespaceClient = (lab: Layout): LabClient => ({
+export const createNamespaceClient = (lab: LabLayout): LabClient => ({
   request: (ip, timeoutSeconds) => curl(lab, ip, timeoutSeconds),
   async learnedMac(ip) {
     const { out } = await run("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
@@ -30,7 +30,7 @@ export const namespaceClient = (lab: Layout): LabClient => ({
 })
 
 /** Runs curl in the client's network namespace. */
-export async function curl(lab: Layout, ip: string, timeoutSeconds = 2): Promise<ClientResponse> {
+export async function curl(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<ClientResponse> {
   const began = performance.now()
   const ran = await run("ip", [
     "netns",

@@ -5,10 +5,10 @@ import { runLabDemo } from "./demo.ts"
 import { runDashboard } from "../ui/web/run.ts"
 import { createExperiments } from "./experiments.ts"
 import { isFrrInstalled } from "./frr.ts"
-import { interact } from "./interact.ts"
+import { runInteractiveLab } from "./interact.ts"
 import { type Lab, startLab } from "./lab.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
-import { layout } from "./layout.ts"
+import { createLabLayout } from "./layout.ts"
 import { systemNamespace } from "./objects.ts"
 import { run } from "./run.ts"
 import { unlessStopped } from "./wait.ts"
@@ -43,7 +43,7 @@ export async function labCommand(options: LabOptions): Promise<number> {
   // Debian installs BIRD outside the PATH of ordinary users.
   if (process.getuid?.() !== 0) process.env["PATH"] += ":/usr/sbin:/sbin"
   const advice = await prepareNetwork(options)
-  const plan = layout(options.name, options.nodes)
+  const plan = createLabLayout(options.name, options.nodes)
   const stopped = new AbortController()
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
   for (const signal of signals) process.on(signal, () => stopped.abort())
@@ -65,7 +65,7 @@ export async function labCommand(options: LabOptions): Promise<number> {
       const listen = (listener: Reporter) => {
         reporter = listener
       }
-      return interact(lab, { banner: [...notices, page], listen }, stopped.signal)
+      return runInteractiveLab(lab, { banner: [...notices, page], listen }, stopped.signal)
     })
   } finally {
     reporter = console.log

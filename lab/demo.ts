@@ -2,8 +2,8 @@ import { UserError } from "../common/user-error.ts"
 import { killActor } from "../admin/connect/debug-client.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
-import { debugSocket } from "../admin/connect/local-labs.ts"
-import { service } from "./objects.ts"
+import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { buildService } from "./objects.ts"
 import { watchRouterLog } from "./router-log.ts"
 import { until } from "./wait.ts"
 
@@ -35,14 +35,14 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
     await actions.applyConfiguration(lab)
     return "applied"
   })
-  await step("gossip has converged", () => actions.speakersAgree(lab))
+  await step("gossip has converged", () => actions.waitForSpeakersToAgree(lab))
   const web = await addressed(lab, step, "web")
   await reached(lab, step, web, "")
-  const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.arpAnswerer(lab, web.ipv4))
-  await step(`NDP responder for ${web.ipv6}`, () => actions.arpAnswerer(lab, web.ipv6))
+  const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
+  await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
   await step("crash the leader's layer 2 thread", async () => {
-    await killActor(debugSocket(lab.layout, leader), "/speaker/layer2")
-    return `${await actions.answersAgain(lab, web.ipv4, leader)} answers again`
+    await killActor(getDebugSocketPath(lab.layout, leader), "/speaker/layer2")
+    return `${await actions.waitForNodeToAnswer(lab, web.ipv4, leader)} answers again`
   })
   const router = lab.hasRouter ? await routed(lab, step, leader) : undefined
 
@@ -51,16 +51,18 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
     if (!(await lab.processes.kill(leader))) throw new UserError(`the speaker on ${leader} was not running`)
     return "dead"
   })
-  const successor = await step("the successor answers ARP", () => actions.arpAnswerer(lab, web.ipv4, { not: leader }))
+  const successor = await step("the successor answers ARP", () =>
+    actions.waitForArpReply(lab, web.ipv4, { not: leader }),
+  )
   const tookS = ((performance.now() - killed) / 1000).toFixed(2)
   report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${tookS} s`)
-  await step("and NDP", () => actions.arpAnswerer(lab, web.ipv6, { not: leader }))
+  await step("and NDP", () => actions.waitForArpReply(lab, web.ipv6, { not: leader }))
   await reached(lab, step, web, " again")
   if (router !== undefined) await reached(lab, step, router.shop, ": its routes are kept")
 
   await step(`the speaker on ${leader} is back and leads again`, async () => {
     lab.startSpeaker(leader)
-    return actions.arpAnswerer(lab, web.ipv4, { not: successor })
+    return actions.waitForArpReply(lab, web.ipv4, { not: successor })
   })
   await router?.end()
 }
@@ -82,7 +84,7 @@ async function reached(
 ): Promise<void> {
   const verb = lab.network.kind === "real" ? "curl" : "resolve"
   for (const ip of [ipv4, ipv6])
-    await step(`${verb} ${ip} from the client${description}`, () => actions.answered(lab, ip))
+    await step(`${verb} ${ip} from the client${description}`, () => actions.waitForHttpResponse(lab, ip))
 }
 
 /** Runs the BGP steps. BIRD's log must show that graceful restart keeps the routes through each crash. */
@@ -90,9 +92,9 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
   const shop = await addressed(lab, step, "shop", "routed")
   const prefixes = [`${shop.ipv4}/32`, `${shop.ipv6}/128`]
-  for (const prefix of prefixes) await step(`the router has ${prefix}`, () => actions.routedVia(lab, prefix, names))
+  for (const prefix of prefixes) await step(`the router has ${prefix}`, () => actions.waitForRoute(lab, prefix, names))
   for (const prefix of prefixes) {
-    await step(`its kernel spreads ${prefix} over`, () => actions.spreadOver(lab, prefix, names))
+    await step(`its kernel spreads ${prefix} over`, () => actions.waitForEcmpRoute(lab, prefix, names))
   }
   await reached(lab, step, shop, ", by the router's routes")
 
@@ -114,7 +116,7 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
   ] as const
   for (const [at, [description, path]] of victims.slice(1 - own).entries()) {
     await step(`${description} on ${victim} dies; BIRD's log`, async () => {
-      await killActor(debugSocket(lab.layout, victim), path)
+      await killActor(getDebugSocketPath(lab.layout, victim), path)
       return kept((at + 1) * own)
     })
   }
@@ -124,9 +126,9 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
     async end(): Promise<void> {
       await step("BIRD's log after all crashes", () => kept(3 * own))
       for (const prefix of prefixes)
-        await step(`the router has ${prefix} by all nodes`, () => actions.routedVia(lab, prefix, names))
+        await step(`the router has ${prefix} by all nodes`, () => actions.waitForRoute(lab, prefix, names))
       await step("Service shop is deleted; BIRD's log", async () => {
-        await lab.kube.remove(service("shop"))
+        await lab.kube.remove(buildService("shop"))
         return until("the router to drop the routes", 30_000, async () => {
           const gone = events().changes.filter((change) => change.includes("> removed "))
           return gone.length === names.length * prefixes.length && `${gone.length} routes removed`

@@ -1,16 +1,16 @@
-import type { Kube, KubeObject } from "./kube.ts"
+import type { KubeClient, LabObject } from "./kube.ts"
 import type { Host } from "./layout.ts"
-import { endpointSlice } from "./objects.ts"
+import { buildEndpointSlice } from "./objects.ts"
 
 /** Runs a minimal EndpointSlice controller: each Service with a selector gets an endpoint on every node. */
-export function endpointController(kube: Kube, nodes: readonly Host[], signal: AbortSignal): void {
+export function startEndpointController(kube: KubeClient, nodes: readonly Host[], signal: AbortSignal): void {
   const written = new Set<string>()
   kube.watch(
     "/api/v1/services",
     (type, service) => {
       const { namespace = "default", name } = service.metadata
       const key = `${namespace}/${name}`
-      const slices = familiesOf(service).map((family) => endpointSlice({ namespace, name }, family, nodes))
+      const slices = familiesOf(service).map((family) => buildEndpointSlice({ namespace, name }, family, nodes))
       if (type === "DELETED") {
         if (written.delete(key)) for (const slice of slices) void kube.remove(slice).catch(() => undefined)
       } else if (hasSelector(service) && !written.has(key)) {
@@ -22,10 +22,10 @@ export function endpointController(kube: Kube, nodes: readonly Host[], signal: A
   )
 }
 
-const familiesOf = (service: KubeObject): readonly ("IPv4" | "IPv6")[] =>
+const familiesOf = (service: LabObject): readonly ("IPv4" | "IPv6")[] =>
   (service["spec"] as { ipFamilies?: ("IPv4" | "IPv6")[] }).ipFamilies ?? ["IPv4"]
 
-function hasSelector(service: KubeObject): boolean {
+function hasSelector(service: LabObject): boolean {
   const { selector } = service["spec"] as { selector?: Record<string, string> }
   return selector !== undefined && Object.keys(selector).length > 0
 }

@@ -1,10 +1,10 @@
 import { UserError } from "../common/user-error.ts"
 import type { Experiments } from "../ui/web/content.ts"
 import type { Experiment } from "../ui/model/view-model.ts"
-import { arpAnswerer } from "./actions.ts"
+import { waitForArpReply } from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { systemNamespace } from "./objects.ts"
-import { onSegment, serviceIps } from "./observe.ts"
+import { onSegment, getServiceIps } from "./observe.ts"
 
 /** Time limit for a fail-over. */
 const failoverTimeoutMs = 15_000
@@ -40,7 +40,7 @@ export function createExperiments(lab: Lab): Experiments {
     })
     return services
       .filter(({ metadata }) => held.includes(metadata.name))
-      .flatMap(serviceIps)
+      .flatMap(getServiceIps)
       .find(onSegment)
   }
 
@@ -60,7 +60,7 @@ export function createExperiments(lab: Lab): Experiments {
       if (!broken) return done
       if (target === "gossip") return `${done}; its addresses should not move`
       if (ip === undefined) return `${done}; no address had to move`
-      const to = await arpAnswerer(lab, ip, { not: node, limitMs: failoverTimeoutMs })
+      const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
       return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - beganMs)} ms, at ${to}`
     },
   }

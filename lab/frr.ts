@@ -1,24 +1,24 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import type { Host, Layout } from "./layout.ts"
+import type { Host, LabLayout } from "./layout.ts"
 import type { Program } from "./processes.ts"
-import { installed, run } from "./run.ts"
+import { isInstalled, run } from "./run.ts"
 
 const daemons = "/usr/lib/frr"
 const reloader = fileURLToPath(new URL("../daemon/frr/frr-reloader.sh", import.meta.url))
 
 /** Returns true if Debian's packages `frr` and `frr-pythontools` are installed. */
 export const isFrrInstalled = async (): Promise<boolean> =>
-  fs.existsSync(`${daemons}/frr-reload.py`) && fs.existsSync(`${daemons}/bgpd`) && (await installed("vtysh"))
+  fs.existsSync(`${daemons}/frr-reload.py`) && fs.existsSync(`${daemons}/bgpd`) && (await isInstalled("vtysh"))
 
 /** Returns FRR's private directory, and the one that it shares with the speaker. */
-const places = (lab: Layout, node: string) => ({
+const places = (lab: LabLayout, node: string) => ({
   own: `${lab.directory}/${node}-frr`,
   shared: `${lab.directory}/${node}-frr-reloader`,
 })
 
 /** Prepares FRR's files on a node, and returns zebra, bgpd and the reloader. */
-export async function frrPrograms(lab: Layout, { name, namespace }: Host): Promise<readonly Program[]> {
+export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Host): Promise<readonly Program[]> {
   const { own, shared } = places(lab, name)
   for (const directory of [own, shared]) fs.mkdirSync(directory, { recursive: true })
   for (const file of ["zebra.conf", "bgpd.conf", "frr.conf"]) fs.writeFileSync(`${own}/${file}`, "")
@@ -38,18 +38,18 @@ export async function frrPrograms(lab: Layout, { name, namespace }: Host): Promi
     daemon("zebra"),
     // bgpd does not listen, as in MetalLB's Pods.
     daemon("bgpd", "-p", "0"),
-    { name: `${name}-reloader`, ...frrReloader(shared, own) },
+    { name: `${name}-reloader`, ...defineFrrReloader(shared, own) },
   ]
 }
 
 /** Returns the reloader, which applies configurations from `shared` to the FRR in `own`. */
-export const frrReloader = (shared: string, own: string): Pick<Program, "command" | "args"> => ({
+export const defineFrrReloader = (shared: string, own: string): Pick<Program, "command" | "args"> => ({
   command: "env",
   args: [`SHARED_VOLUME=${shared}`, reloader, ...["--vty_socket", "--confdir", "--rundir"].flatMap((at) => [at, own])],
 })
 
 /** Adds the environment variables of FRR mode to a speaker. */
-export function withFrrMode(lab: Layout, speaker: Program): Program {
+export function withFrrMode(lab: LabLayout, speaker: Program): Program {
   const { own, shared } = places(lab, speaker.name)
   const variables = [
     "METALLB_BGP_TYPE=frr",

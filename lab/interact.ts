@@ -4,27 +4,27 @@ import type { TreeNode } from "../supervision/introspection.ts"
 import { type KeyAction, type LabExtension, runTop } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
-import { debugSocket } from "../admin/connect/local-labs.ts"
-import { service, systemNamespace } from "./objects.ts"
-import { type Observation, observe } from "./observe.ts"
-import { hints } from "./view.ts"
+import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { buildService, systemNamespace } from "./objects.ts"
+import { type LabState, readLabState } from "./observe.ts"
+import { listLabHints } from "./view.ts"
 
 /** Shows `troupe top` with the lab's keys, or prints changes if there is no terminal. Returns the exit code. */
-export async function interact(
+export async function runInteractiveLab(
   lab: Lab,
   screen: Pick<LabExtension, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
   await actions.applyConfiguration(lab)
-  await lab.kube.apply(service("web", undefined, true))
-  if (lab.hasRouter) await lab.kube.apply(service("shop", "routed", true))
+  await lab.kube.apply(buildService("web", undefined, true))
+  if (lab.hasRouter) await lab.kube.apply(buildService("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
     const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
-    const observeLab = async () => toScreenContent(lab, await observe(lab))
+    const observeLab = async () => toScreenContent(lab, await readLabState(lab))
     await runTop(options, stopped, {
       observe: observeLab,
       keys: keys(lab, []),
-      hints: [...keyHelp, "", ...hints(lab)],
+      hints: [...keyHelp, "", ...listLabHints(lab)],
       ...screen,
     })
   } else await printChanges(lab, stopped)
@@ -33,7 +33,7 @@ export async function interact(
 }
 
 /** Converts the client's results and the router's table for the screen. */
-function toScreenContent(lab: Lab, { services, routes }: Observation) {
+function toScreenContent(lab: Lab, { services, routes }: LabState) {
   const answers = services.flatMap(({ ip, answer = "no answer", ok }) =>
     ip === undefined ? [] : [[ip, { text: answer, ok }] as const],
   )
@@ -47,10 +47,10 @@ const nodeAt = (lab: Lab, address: string): string =>
   lab.layout.nodes.find((node) => node.address === address || node.address6 === address)?.name ?? address
 
 async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
-  for (const line of hints(lab)) console.log(line)
+  for (const line of listLabHints(lab)) console.log(line)
   let previous = ""
   while (!stopped.aborted) {
-    const observed = await observe(lab).catch(() => undefined)
+    const observed = await readLabState(lab).catch(() => undefined)
     if (observed !== undefined) {
       const services = observed.services.map(
         ({ name, ip, arp, answer, ok }) => `${name} ${ip ?? "pending"} ${arp ?? ""} ${ok ? answer : "no answer"}`,
@@ -75,14 +75,14 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
     k: {
       label: "kill leader",
       async act() {
-        const ip = await actions.addressOf(lab, "web")
+        const ip = await actions.waitForAddress(lab, "web")
         if (ip === undefined) return "Service web has no address yet"
-        const leader = await actions.arpAnswerer(lab, ip, { limitMs: 2_000 })
+        const leader = await actions.waitForArpReply(lab, ip, { limitMs: 2_000 })
         const killedMs = performance.now()
         await lab.processes.kill(leader)
         if (!lab.layout.nodes.some(({ name }) => lab.processes.isRunning(name)))
           return `Killed the last speaker, on ${leader}. Press r to restart the speakers.`
-        const successor = await actions.arpAnswerer(lab, ip, { not: leader })
+        const successor = await actions.waitForArpReply(lab, ip, { not: leader })
         const durationMs = Math.round(performance.now() - killedMs)
         return `Killed the speaker on ${leader}. Fail-over to ${successor} took ${durationMs} ms.`
       },
@@ -103,8 +103,8 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
         const nodes = lab.layout.nodes.filter(({ name }) => lab.processes.isRunning(name))
         const node = pick(nodes)
         if (!node) return "no speaker is running"
-        const socket = debugSocket(lab.layout, node.name)
-        const path = pick(pathsOf((await fetchActorTree(socket)).tree)) ?? "/speaker"
+        const socket = getDebugSocketPath(lab.layout, node.name)
+        const path = pick(listActorPaths((await fetchActorTree(socket)).tree)) ?? "/speaker"
         await killActor(socket, path)
         return `killed the actor ${path} on ${node.name}: its supervisor starts it again`
       },
@@ -122,7 +122,7 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
       async act() {
         const name = added.pop()
         if (name === undefined) return "no Service was added with s"
-        await lab.kube.remove(service(name))
+        await lab.kube.remove(buildService(name))
         return `deleted Service ${name}`
       },
     },
@@ -132,6 +132,6 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
 const pick = <T>(from: readonly T[]): T | undefined => from[Math.floor(Math.random() * from.length)]
 
 /** Returns all actor paths in the tree, with parents before children. */
-export function pathsOf(tree: TreeNode): string[] {
-  return [...(tree.path === "/" ? [] : [tree.path]), ...tree.children.flatMap(pathsOf)]
+export function listActorPaths(tree: TreeNode): string[] {
+  return [...(tree.path === "/" ? [] : [tree.path]), ...tree.children.flatMap(listActorPaths)]
 }

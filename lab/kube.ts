@@ -2,7 +2,7 @@ import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
 /** A Kubernetes object as JSON. */
-export interface KubeObject {
+export interface LabObject {
   readonly apiVersion: string
   readonly kind: string
   readonly metadata: {
@@ -16,18 +16,18 @@ export interface KubeObject {
 }
 
 /** A minimal Kubernetes client. Requests throw a UserError if the server refuses them. */
-export interface Kube {
+export interface KubeClient {
   readonly url: string
   /** Creates the object, or merges it into the existing one. */
-  apply(object: KubeObject): Promise<void>
+  apply(object: LabObject): Promise<void>
   /** Writes the status subresource of an object that exists. */
-  status(object: KubeObject): Promise<void>
-  remove(object: KubeObject): Promise<void>
-  list(path: string): Promise<readonly KubeObject[]>
+  status(object: LabObject): Promise<void>
+  remove(object: LabObject): Promise<void>
+  list(path: string): Promise<readonly LabObject[]>
   /** Watches a collection until `signal` aborts, and reconnects after errors. */
   watch(
     path: string,
-    on: (type: "ADDED" | "MODIFIED" | "DELETED", object: KubeObject) => void,
+    on: (type: "ADDED" | "MODIFIED" | "DELETED", object: LabObject) => void,
     signal: AbortSignal,
   ): void
 }
@@ -45,8 +45,8 @@ const plurals: Readonly<Record<string, string>> = {
 }
 
 /** Returns the API path of the collection that contains the object. */
-export function collectionPath(
-  object: Pick<KubeObject, "apiVersion" | "kind"> & { namespace?: string | undefined },
+export function getCollectionPath(
+  object: Pick<LabObject, "apiVersion" | "kind"> & { namespace?: string | undefined },
 ): string {
   const root = object.apiVersion.includes("/") ? `/apis/${object.apiVersion}` : `/api/${object.apiVersion}`
   const scope = object.namespace === undefined ? "" : `/namespaces/${object.namespace}`
@@ -54,29 +54,29 @@ export function collectionPath(
 }
 
 /** Returns a minimal client for an API server without authentication. */
-export function kube(url: string): Kube {
+export function createKubeClient(url: string): KubeClient {
   const call = async (method: string, path: string, body?: unknown, type = "application/json") => {
     const response = await fetch(url + path, {
       method,
       headers: { "content-type": type },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     })
-    const answer = (await response.json()) as KubeObject & { message?: string; items?: KubeObject[] }
+    const answer = (await response.json()) as LabObject & { message?: string; items?: LabObject[] }
     return { status: response.status, answer }
   }
   const check = (description: string, { status, answer }: Awaited<ReturnType<typeof call>>) => {
     if (status >= 300) throw new UserError(`${description}: ${answer.message ?? `HTTP ${status}`}`)
     return answer
   }
-  const pathOf = (object: KubeObject) => {
+  const pathOf = (object: LabObject) => {
     const { namespace, name } = object.metadata
-    return `${collectionPath({ ...object, namespace })}/${name}`
+    return `${getCollectionPath({ ...object, namespace })}/${name}`
   }
   return {
     url,
     async apply(object) {
       const { name, namespace } = object.metadata
-      const created = await call("POST", collectionPath({ ...object, namespace }), object)
+      const created = await call("POST", getCollectionPath({ ...object, namespace }), object)
       if (created.status !== 409) return void check(`cannot create ${object.kind} ${name}`, created)
       const patched = await call("PATCH", pathOf(object), object, "application/merge-patch+json")
       check(`cannot change ${object.kind} ${name}`, patched)
@@ -95,7 +95,7 @@ export function kube(url: string): Kube {
           try {
             const response = await fetch(`${url}${path}?watch=true`, { signal })
             for await (const line of linesOf(response)) {
-              const { type, object } = JSON.parse(line) as { type: string; object: KubeObject }
+              const { type, object } = JSON.parse(line) as { type: string; object: LabObject }
               if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
             }
           } catch {

@@ -2,22 +2,22 @@ import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { startEmbeddedApi } from "../api-server/index.ts"
 import { conversions } from "../kubernetes/resources/convert.ts"
-import { definitions } from "../kubernetes/resources/definitions.ts"
-import { lock, unlock } from "./lock.ts"
-import { withFrrMode, frrPrograms } from "./frr.ts"
-import { endpointController } from "./endpoints.ts"
-import { type Kube, kube } from "./kube.ts"
-import { apiSocket, debugSocket } from "../admin/connect/local-labs.ts"
-import { type Host, kubeconfigPath, type Layout, nodeApiPort } from "./layout.ts"
+import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
+import { lockLab, unlockLab } from "./lock.ts"
+import { withFrrMode, defineFrrPrograms } from "./frr.ts"
+import { startEndpointController } from "./endpoints.ts"
+import { type KubeClient, createKubeClient } from "./kube.ts"
+import { getApiSocketPath, getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { type Host, getKubeconfigPath, type LabLayout, nodeApiPort } from "./layout.ts"
 import { type LabNetwork, startRealNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
-import { type Program, type ProcessTable, processTable, troupe } from "./processes.ts"
-import { isBirdInstalled, router } from "./router.ts"
+import { type Program, type ProcessTable, createProcessTable, buildTroupeCommand } from "./processes.ts"
+import { isBirdInstalled, defineRouterProgram } from "./router.ts"
 
 /** A running lab. */
 export interface Lab {
-  readonly layout: Layout
-  readonly kube: Kube
+  readonly layout: LabLayout
+  readonly kube: KubeClient
   readonly network: LabNetwork
   readonly processes: ProcessTable
   /** True if BIRD is running. */
@@ -50,12 +50,12 @@ interface StartOptions {
  * @throws {UserError} if a step fails, after cleaning up.
  */
 export async function startLab(
-  layout: Layout,
+  layout: LabLayout,
   on: LabEvents,
   { speakerFlags = [], bgp = "native", isSimulated = false }: StartOptions = {},
 ): Promise<Lab> {
-  await lock(layout)
-  const undo: (() => Promise<void> | void)[] = [() => unlock(layout)]
+  await lockLab(layout)
+  const undo: (() => Promise<void> | void)[] = [() => unlockLab(layout)]
   let stopping: Promise<void> | undefined
   const stop = () => {
     stopping ??= (async () => {
@@ -69,14 +69,14 @@ export async function startLab(
     undo.push(() => simulation?.network.stop())
     const network = simulation?.network ?? (await startRealNetwork(layout))
     const api = await startEmbeddedApi({
-      listen: [{ host: "127.0.0.1", port: 0 }, { socket: apiSocket(layout) }],
-      definitions,
+      listen: [{ host: "127.0.0.1", port: 0 }, { socket: getApiSocketPath(layout) }],
+      definitions: customResourceDefinitions,
       conversions,
       serviceCidrs: ["10.96.0.0/16", "fd00:10:96::/112"],
     })
     undo.push(() => api.close())
-    const cluster = kube(api.url)
-    fs.writeFileSync(kubeconfigPath(layout), kubeconfig(api.url))
+    const cluster = createKubeClient(api.url)
+    fs.writeFileSync(getKubeconfigPath(layout), kubeconfig(api.url))
     fs.writeFileSync(
       `${layout.directory}/node.kubeconfig`,
       kubeconfig(isSimulated ? api.url : `http://127.0.0.1:${nodeApiPort}`),
@@ -84,32 +84,32 @@ export async function startLab(
     await seed(cluster, layout)
     const endpoints = new AbortController()
     undo.push(() => endpoints.abort())
-    endpointController(cluster, layout.nodes, endpoints.signal)
+    startEndpointController(cluster, layout.nodes, endpoints.signal)
 
     let lastStatusWrite = Promise.resolve()
-    const processes: ProcessTable = processTable(layout.directory, {
+    const processes: ProcessTable = createProcessTable(layout.directory, {
       exited: (name, exitStatus) => on.report(`${name} exited (${exitStatus}) and is being restarted`),
       // Update the Pod's status in order, as a kubelet would. Errors occur only during shutdown.
       changed: (name, running) => {
         const host = layout.nodes.find((node) => node.name === name)
         if (host === undefined) return
         lastStatusWrite = lastStatusWrite
-          .then(() => cluster.status(objects.speakerPod(host, running, processes.restarts(name))))
+          .then(() => cluster.status(objects.buildSpeakerPod(host, running, processes.restarts(name))))
           .catch(() => {})
       },
     })
     undo.push(() => processes.stopAll())
     const hasRouter = !isSimulated && (await isBirdInstalled())
-    if (hasRouter) processes.start(router(layout))
+    if (hasRouter) processes.start(defineRouterProgram(layout))
     if (!isSimulated) for (const node of layout.nodes) processes.start(agent(layout, node.name))
     processes.start(controller(layout))
     if (bgp === "frr")
-      for (const node of layout.nodes) for (const one of await frrPrograms(layout, node)) processes.start(one)
+      for (const node of layout.nodes) for (const one of await defineFrrPrograms(layout, node)) processes.start(one)
     const startSpeaker = (node: string) => {
-      const host = hostOf(layout, node)
+      const host = getNodeHost(layout, node)
       const args = speakerArguments(layout, host, speakerFlags)
       if (simulation !== undefined) return processes.start(simulation.speaker(host, args))
-      const program = { name: node, namespace: host.namespace, ...troupe("speaker", ...args) }
+      const program = { name: node, namespace: host.namespace, ...buildTroupeCommand("speaker", ...args) }
       processes.start(bgp === "frr" ? withFrrMode(layout, program) : program)
     }
     for (const node of layout.nodes) startSpeaker(node.name)
@@ -121,7 +121,7 @@ export async function startLab(
 }
 
 /** Loads the speaker's code only where it runs in this process. */
-async function startSimulation(layout: Layout) {
+async function startSimulation(layout: LabLayout) {
   const { SimulatedNetwork } = await import("./simulated/network.ts")
   const { startSimulatedSpeaker } = await import("./simulated/speaker.ts")
   const network = new SimulatedNetwork(layout)
@@ -132,24 +132,25 @@ async function startSimulation(layout: Layout) {
   return { network, speaker }
 }
 
-async function seed(cluster: Kube, layout: Layout): Promise<void> {
-  for (const name of ["default", "kube-system", objects.systemNamespace]) await cluster.apply(objects.namespace(name))
+async function seed(cluster: KubeClient, layout: LabLayout): Promise<void> {
+  for (const name of ["default", "kube-system", objects.systemNamespace])
+    await cluster.apply(objects.buildNamespace(name))
   for (const host of layout.nodes) {
-    const node = objects.node(host)
+    const node = objects.buildNode(host)
     await cluster.apply(node)
     await cluster.status(node)
-    const pod = objects.speakerPod(host, false, 0)
+    const pod = objects.buildSpeakerPod(host, false, 0)
     await cluster.apply(pod)
     await cluster.status(pod)
   }
 }
 
-function controller(layout: Layout): Program {
+function controller(layout: LabLayout): Program {
   return {
     name: "controller",
-    ...troupe(
+    ...buildTroupeCommand(
       "controller",
-      `--kubeconfig=${kubeconfigPath(layout)}`,
+      `--kubeconfig=${getKubeconfigPath(layout)}`,
       `--namespace=${objects.systemNamespace}`,
       // The controller shares the machine's network, where its ports may be in use.
       "--port=0",
@@ -164,12 +165,12 @@ function controller(layout: Layout): Program {
 }
 
 /** Returns the flags that a cluster's DaemonSet would give the speaker. */
-function speakerArguments(layout: Layout, host: Host, flags: readonly string[]): readonly string[] {
+function speakerArguments(layout: LabLayout, host: Host, flags: readonly string[]): readonly string[] {
   return [
     `--kubeconfig=${layout.directory}/node.kubeconfig`,
     `--namespace=${objects.systemNamespace}`,
     `--node-name=${host.name}`,
-    `--pod-name=${objects.speakerPod(host, true, 0).metadata.name}`,
+    `--pod-name=${objects.buildSpeakerPod(host, true, 0).metadata.name}`,
     `--ml-bindaddr=${host.address}`,
     `--ml-labels=${objects.speakerSelector}`,
     ...flags,
@@ -177,20 +178,20 @@ function speakerArguments(layout: Layout, host: Host, flags: readonly string[]):
   ]
 }
 
-const common = (layout: Layout, name: string): string[] => [
-  `--debug-socket=${debugSocket(layout, name)}`,
+const common = (layout: LabLayout, name: string): string[] => [
+  `--debug-socket=${getDebugSocketPath(layout, name)}`,
   "--debug-kill=true",
   `--history-dir=${layout.directory}/${name}.history`,
   "--exit-with-stdin=true",
 ]
 
-function agent(layout: Layout, node: string): Program {
+function agent(layout: LabLayout, node: string): Program {
   const script = fileURLToPath(new URL("./node-agent.ts", import.meta.url))
   return {
     name: `${node}-agent`,
-    namespace: hostOf(layout, node).namespace,
+    namespace: getNodeHost(layout, node).namespace,
     command: process.execPath,
-    args: [script, "--name", node, "--api-socket", apiSocket(layout), "--api-port", String(nodeApiPort)],
+    args: [script, "--name", node, "--api-socket", getApiSocketPath(layout), "--api-port", String(nodeApiPort)],
   }
 }
 
@@ -198,7 +199,7 @@ function agent(layout: Layout, node: string): Program {
  * Returns the node with this name.
  * @throws {Error} if there is none.
  */
-export function hostOf(layout: Layout, node: string): Layout["nodes"][number] {
+export function getNodeHost(layout: LabLayout, node: string): LabLayout["nodes"][number] {
   const host = layout.nodes.find(({ name }) => name === node)
   if (!host) throw new Error(`no node named ${node} in the lab`)
   return host

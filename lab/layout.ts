@@ -1,4 +1,4 @@
-import { labDirectory } from "../admin/connect/local-labs.ts"
+import { getLabDirectory } from "../admin/connect/local-labs.ts"
 
 /**
  * The names, addresses and files of a lab. All addresses are documentation ranges (RFC 5737, RFC 3849), and
@@ -9,7 +9,7 @@ import { labDirectory } from "../admin/connect/local-labs.ts"
  *       └──────┼───── router ────────┘
  *        a second link, for the addresses announced by BGP
  */
-export interface Layout {
+export interface LabLayout {
   readonly name: string
   /** The directory for sockets, kubeconfig and logs. It is removed when the lab stops. */
   readonly directory: string
@@ -45,14 +45,14 @@ const subnets = {
 
 export const gossipPort = 7946
 /** The AS number of the nodes. */
-export const nodeAs = 64512
+export const nodeAsn = 64512
 /** The AS number of the router. */
-export const routerAs = 64513
+export const routerAsn = 64513
 /** Port of the API relay in each node's namespace. */
 export const nodeApiPort = 6443
 
 /** Computes the names and addresses of a lab with this many nodes. */
-export function layout(name: string, nodes: number): Layout {
+export function createLabLayout(name: string, nodes: number): LabLayout {
   /** Creates a host whose addresses end in `last`, such as `192.0.2.11` and `2001:db8:1::11`. */
   const host = (short: string, last: number): Host => ({
     name: short,
@@ -62,7 +62,7 @@ export function layout(name: string, nodes: number): Layout {
   })
   return {
     name,
-    directory: labDirectory(name),
+    directory: getLabDirectory(name),
     // The bridge has no address. This one stays unused.
     switch: host("switch", 254),
     client: host("client", 100),
@@ -73,6 +73,6 @@ export function layout(name: string, nodes: number): Layout {
 }
 
 /** Lists the switch, the client, the router and the nodes. */
-export const hostsOf = (lab: Layout): readonly Host[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
+export const listLabHosts = (lab: LabLayout): readonly Host[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
 
-export const kubeconfigPath = (lab: Layout): string => `${lab.directory}/kubeconfig`
+export const getKubeconfigPath = (lab: LabLayout): string => `${lab.directory}/kubeconfig`

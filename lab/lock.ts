@@ -2,35 +2,35 @@ import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import {
   isLabRootTrusted,
-  labRoot,
+  getLabRoot,
   labRootVariable,
-  labProcessId,
-  processStartTicks,
+  readLabProcessId,
+  readProcessStartTicks,
 } from "../admin/connect/local-labs.ts"
-import type { Layout } from "./layout.ts"
+import type { LabLayout } from "./layout.ts"
 import { removeNetwork } from "./network.ts"
-import { installed } from "./run.ts"
+import { isInstalled } from "./run.ts"
 import { describeSystemError } from "../common/output.ts"
 
 /**
  * Checks that this process can create network namespaces directly.
  * @throws {UserError} naming the missing program or capability.
  */
-export async function preflight(): Promise<void> {
+export async function checkPrerequisites(): Promise<void> {
   if (process.platform !== "linux")
     throw new UserError("the lab needs Linux: it builds its hosts from network namespaces")
   for (const [program, hint] of [
     ["ip", "install iproute2"],
     ["curl", "install curl"],
   ] as const) {
-    if (!(await installed(program))) throw new UserError(`the lab needs the program ${program} (${hint})`)
+    if (!(await isInstalled(program))) throw new UserError(`the lab needs the program ${program} (${hint})`)
   }
-  const missing = missingCapabilities()
+  const missing = listMissingCapabilities()
   if (missing.length > 0) throw new UserError(`the lab needs ${missing.join(", ")}: run it as root`)
 }
 
 /** Lists the capabilities that network namespaces need and this process lacks. Linux only. */
-export function missingCapabilities(): readonly string[] {
+export function listMissingCapabilities(): readonly string[] {
   const capabilities = /^CapEff:\s*([0-9a-f]+)/m.exec(fs.readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0"
   return (
     [
@@ -47,26 +47,26 @@ export function missingCapabilities(): readonly string[] {
  * Reserves the lab's name and directory, after cleaning up a killed lab of that name.
  * @throws {UserError} if the name is in use.
  */
-export async function lock(lab: Layout): Promise<void> {
+export async function lockLab(lab: LabLayout): Promise<void> {
   try {
-    fs.mkdirSync(labRoot(), { recursive: true, mode: 0o700 })
+    fs.mkdirSync(getLabRoot(), { recursive: true, mode: 0o700 })
   } catch (error) {
     throw new UserError(
-      `Cannot create ${labRoot()}: ${describeSystemError(error)}. Set ${labRootVariable} to another directory.`,
+      `Cannot create ${getLabRoot()}: ${describeSystemError(error)}. Set ${labRootVariable} to another directory.`,
     )
   }
   if (!isLabRootTrusted())
-    throw new UserError(`${labRoot()} belongs to another user. Set ${labRootVariable} to a directory of your own.`)
-  const owner = labProcessId(lab.name)
+    throw new UserError(`${getLabRoot()} belongs to another user. Set ${labRootVariable} to a directory of your own.`)
+  const owner = readLabProcessId(lab.name)
   if (owner !== undefined) {
     throw new UserError(
       `a lab named ${lab.name} is already running (process ${owner}); stop it, or choose another name with --name`,
     )
   }
-  await unlock(lab)
+  await unlockLab(lab)
   try {
     fs.mkdirSync(lab.directory, { recursive: true, mode: 0o700 })
-    fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${processStartTicks(process.pid)}\n`, { flag: "wx" })
+    fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${readProcessStartTicks(process.pid)}\n`, { flag: "wx" })
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     if (code === "EEXIST") throw new UserError(`another lab named ${lab.name} is just starting`)
@@ -75,7 +75,7 @@ export async function lock(lab: Layout): Promise<void> {
 }
 
 /** Kills the lab's remaining processes, and removes its namespaces and files. */
-export async function unlock(lab: Layout): Promise<void> {
+export async function unlockLab(lab: LabLayout): Promise<void> {
   for (const pid of strays(lab)) {
     try {
       process.kill(pid, "SIGKILL")
@@ -88,7 +88,7 @@ export async function unlock(lab: Layout): Promise<void> {
 }
 
 /** Lists the surviving processes of a killed lab. Checks their command lines, since process IDs are reused. */
-function strays(lab: Layout): number[] {
+function strays(lab: LabLayout): number[] {
   const files = fs.existsSync(lab.directory) ? fs.readdirSync(lab.directory) : []
   return files
     .filter((file) => file.endsWith(".pid"))

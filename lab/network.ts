@@ -1,18 +1,18 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import { type LabClient, namespaceClient } from "./client.ts"
-import { gossipPort, type Host, hostsOf, type Layout } from "./layout.ts"
-import { firstLine, ipBatch, run } from "./run.ts"
+import { type LabClient, createNamespaceClient } from "./client.ts"
+import { gossipPort, type Host, listLabHosts, type LabLayout } from "./layout.ts"
+import { getFirstLine, runIpBatch, run } from "./run.ts"
 
 /**
  * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
  * clean up.
  */
-export async function buildNetwork(lab: Layout): Promise<void> {
-  await connectHosts(lab, hostsOf(lab))
+export async function buildNetwork(lab: LabLayout): Promise<void> {
+  await connectHosts(lab, listLabHosts(lab))
   const { wan, wan6, bgp, bgp6, layer2, layer2v6 } = lab.subnets
   for (const node of lab.nodes) {
-    await ipBatch(node.namespace, [
+    await runIpBatch(node.namespace, [
       `route add ${wan.cidr} via ${lab.router.address}`,
       `route add ${wan6.cidr} via ${lab.router.address6}`,
       // Local routes make the node accept Service addresses, in place of kube-proxy.
@@ -22,7 +22,7 @@ export async function buildNetwork(lab: Layout): Promise<void> {
       `route add local ${bgp6} dev lo`,
     ])
     // Only the speaker may answer ARP for them. The kernel never answers NDP for local routes.
-    await sysctl(node, { "net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.eth0.arp_ignore": 1 })
+    await setSysctls(node, { "net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.eth0.arp_ignore": 1 })
   }
 }
 
@@ -30,30 +30,30 @@ export async function buildNetwork(lab: Layout): Promise<void> {
  * Creates a namespace for each host on one segment, and the link between client and router.
  * @throws {UserError} if a namespace or link cannot be created.
  */
-export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise<void> {
+export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Promise<void> {
   for (const host of hosts) {
     // `ip` returns to the namespace in which it started, which a user namespace forbids for the machine's. So start it in a new
     // one.
     const added = await run("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
-      throw new UserError(`cannot create the network namespace ${host.namespace}: ${firstLine(added.error)}`)
+      throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)
   }
-  await ipBatch(lab.switch.namespace, ["link add lan type bridge stp_state 0", "link set lan up", "link set lo up"])
+  await runIpBatch(lab.switch.namespace, ["link add lan type bridge stp_state 0", "link set lan up", "link set lo up"])
   for (const host of hosts) if (host !== lab.switch) await plugIn(lab, host)
   const { wan, wan6, bgp, bgp6 } = lab.subnets
-  await ipBatch(lab.client.namespace, [
+  await runIpBatch(lab.client.namespace, [
     `link add wan type veth peer name wan netns ${lab.router.namespace}`,
     `addr add ${wan.client}/${wan.length} dev wan`,
     `addr add ${wan6.client}/${wan6.length} dev wan nodad`,
     "link set wan up",
   ])
-  await ipBatch(lab.router.namespace, [
+  await runIpBatch(lab.router.namespace, [
     `addr add ${wan.router}/${wan.length} dev wan`,
     `addr add ${wan6.router}/${wan6.length} dev wan nodad`,
     "link set wan up",
   ])
-  await ipBatch(lab.client.namespace, [`route add ${bgp} via ${wan.router}`, `route add ${bgp6} via ${wan6.router}`])
-  await sysctl(lab.router, {
+  await runIpBatch(lab.client.namespace, [`route add ${bgp} via ${wan.router}`, `route add ${bgp6} via ${wan6.router}`])
+  await setSysctls(lab.router, {
     "net.ipv4.ip_forward": 1,
     "net.ipv4.conf.all.send_redirects": 0,
     "net.ipv4.conf.eth0.send_redirects": 0,
@@ -62,7 +62,7 @@ export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise
     "net.ipv6.fib_multipath_hash_policy": 1,
   })
   // Short neighbor timers let the client notice a fail-over quickly.
-  await sysctl(lab.client, {
+  await setSysctls(lab.client, {
     "net.ipv4.neigh.eth0.retrans_time_ms": 100,
     "net.ipv4.neigh.eth0.base_reachable_time_ms": 1000,
     "net.ipv4.neigh.eth0.delay_first_probe_time": 1,
@@ -73,14 +73,14 @@ export async function connectHosts(lab: Layout, hosts: readonly Host[]): Promise
 }
 
 /** Connects a host's `eth0` to the bridge. */
-async function plugIn(lab: Layout, host: Host): Promise<void> {
+async function plugIn(lab: LabLayout, host: Host): Promise<void> {
   // Skip duplicate address detection, so that link-local addresses are usable at once.
-  await sysctl(host, { "net.ipv6.conf.default.accept_dad": 0 })
-  await ipBatch(lab.switch.namespace, [
+  await setSysctls(host, { "net.ipv6.conf.default.accept_dad": 0 })
+  await runIpBatch(lab.switch.namespace, [
     `link add ${host.name} type veth peer name eth0 netns ${host.namespace}`,
     `link set ${host.name} master lan up`,
   ])
-  await ipBatch(host.namespace, [
+  await runIpBatch(host.namespace, [
     "link set lo up",
     `addr add ${host.address}/${lab.subnets.lan.length} dev eth0`,
     `addr add ${host.address6}/${lab.subnets.lan.length6} dev eth0 nodad`,
@@ -92,14 +92,14 @@ async function plugIn(lab: Layout, host: Host): Promise<void> {
  * Sets kernel parameters in a host's network namespace.
  * @throws {UserError} if one cannot be set.
  */
-export async function sysctl(host: Host, values: Readonly<Record<string, number>>): Promise<void> {
+export async function setSysctls(host: Host, values: Readonly<Record<string, number>>): Promise<void> {
   const script = Object.entries(values).map(([key, value]) => `echo ${value} > /proc/sys/${key.replaceAll(".", "/")}`)
   const ran = await run("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
-  if (ran.code !== 0) throw new UserError(`cannot set the sysctls of ${host.name}: ${firstLine(ran.error)}`)
+  if (ran.code !== 0) throw new UserError(`cannot set the sysctls of ${host.name}: ${getFirstLine(ran.error)}`)
 }
 
 /** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */
-export async function removeNetwork(lab: Layout): Promise<void> {
+export async function removeNetwork(lab: LabLayout): Promise<void> {
   // Match by pattern, since a killed lab may have had more nodes.
   const ours = new RegExp(`^troupe-${lab.name}-(switch|client|router|control-plane|node-\\d+)$`)
   const there = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
@@ -117,7 +117,7 @@ export async function removeNetwork(lab: Layout): Promise<void> {
 }
 
 /** Returns the node names by MAC address. */
-export async function nodeMacs(lab: Layout): Promise<ReadonlyMap<string, string>> {
+export async function readNodeMacs(lab: LabLayout): Promise<ReadonlyMap<string, string>> {
   const macs = new Map<string, string>()
   for (const node of lab.nodes) {
     const { out } = await run("ip", ["-n", node.namespace, "-j", "link", "show", "eth0"])
@@ -140,13 +140,13 @@ export interface LabNetwork {
 }
 
 /** Builds the lab's network from namespaces. `removeNetwork` removes it. */
-export async function startRealNetwork(lab: Layout): Promise<LabNetwork> {
+export async function startRealNetwork(lab: LabLayout): Promise<LabNetwork> {
   await buildNetwork(lab)
   return {
     kind: "real",
-    macs: await nodeMacs(lab),
-    client: namespaceClient(lab),
-    cutLink: ({ name }, isCut) => ipBatch(lab.switch.namespace, [`link set ${name} ${isCut ? "down" : "up"}`]),
+    macs: await readNodeMacs(lab),
+    client: createNamespaceClient(lab),
+    cutLink: ({ name }, isCut) => runIpBatch(lab.switch.namespace, [`link set ${name} ${isCut ? "down" : "up"}`]),
     async cutGossip(node, isCut) {
       for (const { namespace } of lab.nodes)
         for (const protocol of ["udp", "tcp"]) {

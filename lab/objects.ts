@@ -1,5 +1,5 @@
-import type { KubeObject } from "./kube.ts"
-import { type Host, type Layout, nodeAs, routerAs } from "./layout.ts"
+import type { LabObject } from "./kube.ts"
+import { type Host, type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
 
 /** The namespace in which the lab runs Troupe. */
 export const systemNamespace = "metallb-system"
@@ -15,10 +15,10 @@ const named = (apiVersion: string, kind: string, name: string, namespace?: strin
   metadata: namespace === undefined ? { name } : { name, namespace },
 })
 
-export const namespace = (name: string): KubeObject => named("v1", "Namespace", name)
+export const buildNamespace = (name: string): LabObject => named("v1", "Namespace", name)
 
 /** Returns a Ready Node with the host's addresses. */
-export function node(host: Host): KubeObject {
+export function buildNode(host: Host): LabObject {
   return {
     apiVersion: "v1",
     kind: "Node",
@@ -37,7 +37,7 @@ export function node(host: Host): KubeObject {
 const addressesOf = (host: Host) => [{ ip: host.address }, { ip: host.address6 }]
 
 /** Returns the speaker Pod of a node, which is Ready if `running`. */
-export function speakerPod(host: Host, running: boolean, restartCount: number): KubeObject {
+export function buildSpeakerPod(host: Host, running: boolean, restartCount: number): LabObject {
   const status = running ? "True" : "False"
   return {
     apiVersion: "v1",
@@ -61,20 +61,20 @@ export function speakerPod(host: Host, running: boolean, restartCount: number): 
   }
 }
 
-const custom = (version: string, kind: string, name: string, spec: unknown): KubeObject => ({
+const custom = (version: string, kind: string, name: string, spec: unknown): LabObject => ({
   ...named(`metallb.io/${version}`, kind, name, systemNamespace),
   spec,
 })
 
 /** Returns a pool and an L2Advertisement for all nodes. */
-export const layer2Pool = (name: string, addresses: readonly string[]): KubeObject[] => [
+export const buildLayer2Pool = (name: string, addresses: readonly string[]): LabObject[] => [
   custom("v1beta1", "IPAddressPool", name, { addresses }),
   custom("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),
 ]
 
 /** Returns a layer 2 pool and, if there is a router, a BGP pool and the peer. */
-export function configuration(lab: Layout, hasRouter = true): KubeObject[] {
-  const layer2 = layer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
+export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabObject[] {
+  const layer2 = buildLayer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2
   return [
     ...layer2,
@@ -85,8 +85,8 @@ export function configuration(lab: Layout, hasRouter = true): KubeObject[] {
     }),
     custom("v1beta1", "BGPAdvertisement", "routed", { ipAddressPools: ["routed"] }),
     custom("v1beta2", "BGPPeer", "router", {
-      myASN: nodeAs,
-      peerASN: routerAs,
+      myASN: nodeAsn,
+      peerASN: routerAsn,
       peerAddress: lab.router.address,
       dualStackAddressFamily: true,
       enableGracefulRestart: true,
@@ -95,7 +95,7 @@ export function configuration(lab: Layout, hasRouter = true): KubeObject[] {
 }
 
 /** Returns a LoadBalancer Service with port 80, IPv4 or dual-stack. */
-export function service(name: string, pool?: string, dualStack = false): KubeObject {
+export function buildService(name: string, pool?: string, dualStack = false): LabObject {
   return {
     apiVersion: "v1",
     kind: "Service",
@@ -114,11 +114,11 @@ export function service(name: string, pool?: string, dualStack = false): KubeObj
 }
 
 /** Returns an EndpointSlice with one endpoint on each of the `ready` nodes. */
-export function endpointSlice(
+export function buildEndpointSlice(
   of: { namespace: string; name: string },
   family: "IPv4" | "IPv6",
   ready: readonly Host[],
-): KubeObject {
+): LabObject {
   return {
     apiVersion: "discovery.k8s.io/v1",
     kind: "EndpointSlice",

@@ -1,9 +1,9 @@
-import type { KubeObject } from "./kube.ts"
+import type { LabObject } from "./kube.ts"
 import type { Lab } from "./lab.ts"
-import { type RouterRoute, routerRoutes } from "./router.ts"
+import { type RouterRoute, readRouterRoutes } from "./router.ts"
 
 /** The lab's state as the client and the router see it. */
-export interface Observation {
+export interface LabState {
   readonly services: readonly ObservedService[]
   readonly routes: readonly RouterRoute[]
 }
@@ -21,16 +21,16 @@ export interface ObservedService {
 }
 
 /** Sends a request to every Service address, and reads the router's table. */
-export async function observe(lab: Lab): Promise<Observation> {
+export async function readLabState(lab: Lab): Promise<LabState> {
   const [services, routes] = await Promise.all([
     lab.kube.list("/api/v1/services"),
-    lab.hasRouter ? routerRoutes(lab.layout) : [],
+    lab.hasRouter ? readRouterRoutes(lab.layout) : [],
   ])
   const balanced = services.filter((service) => (service["spec"] as { type?: string }).type === "LoadBalancer")
   return {
     services: await Promise.all(
       balanced.flatMap((service) => {
-        const ips = serviceIps(service)
+        const ips = getServiceIps(service)
         return ips.length === 0
           ? [observeService(lab, service, undefined)]
           : ips.map((ip) => observeService(lab, service, ip))
@@ -40,7 +40,7 @@ export async function observe(lab: Lab): Promise<Observation> {
   }
 }
 
-async function observeService(lab: Lab, service: KubeObject, ip: string | undefined): Promise<ObservedService> {
+async function observeService(lab: Lab, service: LabObject, ip: string | undefined): Promise<ObservedService> {
   const { name, namespace, annotations } = service.metadata
   const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
   const mac = onSegment(ip) ? await lab.network.client.learnedMac(ip) : undefined
@@ -59,7 +59,7 @@ export const onSegment = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 
 /** Returns the ingress addresses in a Service's status. */
-export function serviceIps(service: KubeObject): string[] {
+export function getServiceIps(service: LabObject): string[] {
   const status = service["status"] as { loadBalancer?: { ingress?: { ip?: string }[] } } | undefined
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? [])
 }

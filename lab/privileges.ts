@@ -1,7 +1,7 @@
-import { labRoot, labRootVariable } from "../admin/connect/local-labs.ts"
+import { getLabRoot, labRootVariable } from "../admin/connect/local-labs.ts"
 import { UserError } from "../common/user-error.ts"
-import { missingCapabilities } from "./lock.ts"
-import { installed, run } from "./run.ts"
+import { listMissingCapabilities } from "./lock.ts"
+import { isInstalled, run } from "./run.ts"
 
 /** How this process can get network namespaces. `advice` tells the user how to get them. */
 export type NamespaceAccess =
@@ -29,10 +29,10 @@ export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
   if (process.platform !== "linux") return { kind: "unavailable", advice: "run the lab on Linux" }
   const missing: string[] = []
   for (const [program, name] of Object.entries({ ip: "iproute2", curl: "curl", unshare: "util-linux", mount: "mount" }))
-    if (!(await installed(program))) missing.push(name)
+    if (!(await isInstalled(program))) missing.push(name)
   if (missing.length > 0) return { kind: "unavailable", advice: `install ${missing.join(", ")}` }
   const succeeds = async (flags: readonly string[]) => (await run("unshare", [...flags, "sh", "-ec", trial])).code === 0
-  if (missingCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
+  if (listMissingCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
   if (await succeeds(userNamespaceFlags)) return { kind: "user-namespace" }
   const advice = process.getuid?.() === 0 ? "run on a host or with --privileged" : "use sudo or allow user namespaces"
   return { kind: "unavailable", advice }
@@ -46,7 +46,7 @@ export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
 export function restartInUserNamespace(): never {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   const unshare = ["unshare", ...userNamespaceFlags, "sh", "-ec", `${mountNetnsDirectory}; exec "$@"`, "-", ...command]
-  const env = { ...process.env, [userNamespaceVariable]: "true", [labRootVariable]: labRoot() }
+  const env = { ...process.env, [userNamespaceVariable]: "true", [labRootVariable]: getLabRoot() }
   process.execve?.("/usr/bin/env", ["env", ...unshare], env)
   throw new UserError("Cannot enter a user namespace. Use --network simulated.")
 }

@@ -29,7 +29,7 @@ export interface RunningProgram {
 }
 
 /** Returns the command line that runs `troupe` with this Node. */
-export const troupe = (...args: readonly string[]): Pick<Program, "command" | "args"> => ({
+export const buildTroupeCommand = (...args: readonly string[]): Pick<Program, "command" | "args"> => ({
   command: process.execPath,
   args: [main, ...args],
 })
@@ -59,7 +59,7 @@ interface Entry {
  * Supervises the lab's programs. Their output goes to `<directory>/<name>.log`. Their standard input closes if the lab
  * dies.
  */
-export function processTable(
+export function createProcessTable(
   directory: string,
   on: {
     exited(name: string, exitStatus: string): void

@@ -1,6 +1,6 @@
 import fs from "node:fs"
-import type { Layout } from "./layout.ts"
-import { routerLog } from "./router.ts"
+import type { LabLayout } from "./layout.ts"
+import { getRouterLogPath } from "./router.ts"
 
 /** Route changes and session restarts in BIRD's log. */
 export interface RouterEvents {
@@ -11,17 +11,17 @@ export interface RouterEvents {
 }
 
 /** Returns a function that reads all events logged since this call. */
-export function watchRouterLog(lab: Layout, prefixes: readonly string[]): () => RouterEvents {
-  const file = routerLog(lab)
+export function watchRouterLog(lab: LabLayout, prefixes: readonly string[]): () => RouterEvents {
+  const file = getRouterLogPath(lab)
   const from = fs.statSync(file).size
-  return () => routerEvents(fs.readFileSync(file).subarray(from).toString("utf8"), prefixes)
+  return () => parseRouterEvents(fs.readFileSync(file).subarray(from).toString("utf8"), prefixes)
 }
 
 /**
  * Parses lines such as `node1.ipv4 > added [best] 198.51.100.1/32`. `>` is an import and `<` an export. Every verb
  * except `ignored` is a change.
  */
-export function routerEvents(text: string, prefixes: readonly string[]): RouterEvents {
+export function parseRouterEvents(text: string, prefixes: readonly string[]): RouterEvents {
   const changes: string[] = []
   let restarts = 0
   for (const line of text.split("\n")) {

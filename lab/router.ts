@@ -1,24 +1,24 @@
 import fs from "node:fs"
-import { type Layout, nodeAs, routerAs } from "./layout.ts"
+import { type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
 import type { Program } from "./processes.ts"
-import { installed, run } from "./run.ts"
+import { isInstalled, run } from "./run.ts"
 
 export interface RouterRoute {
   readonly prefix: string
   readonly nextHops: readonly string[]
 }
 
-export const isBirdInstalled = (): Promise<boolean> => installed("bird")
+export const isBirdInstalled = (): Promise<boolean> => isInstalled("bird")
 
-const control = (lab: Layout): string => `${lab.directory}/bird.ctl`
+const control = (lab: LabLayout): string => `${lab.directory}/bird.ctl`
 
-export const routerLog = (lab: Layout): string => `${lab.directory}/bird.log`
+export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bird.log`
 
 /**
  * Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs` enables BFD at that
  * interval.
  */
-export function router(lab: Layout, bfdMs?: number): Program {
+export function defineRouterProgram(lab: LabLayout, bfdMs?: number): Program {
   const file = `${lab.directory}/bird.conf`
   fs.writeFileSync(file, birdConfig(lab, bfdMs))
   return {
@@ -29,12 +29,12 @@ export function router(lab: Layout, bfdMs?: number): Program {
   }
 }
 
-function birdConfig(lab: Layout, bfdMs: number | undefined): string {
+function birdConfig(lab: LabLayout, bfdMs: number | undefined): string {
   const bfd = bfdMs === undefined ? [] : [`protocol bfd { interface "*" { interval ${bfdMs} ms; multiplier 3; }; }`]
   const neighbours = lab.nodes.map(
     (node) => `protocol bgp ${node.name.replace("-", "")} {
-  local ${lab.router.address} as ${routerAs};
-  neighbor ${node.address} as ${nodeAs};
+  local ${lab.router.address} as ${routerAsn};
+  neighbor ${node.address} as ${nodeAsn};
   passive on;
   bfd ${bfdMs === undefined ? "off" : "on"};
   graceful restart aware;
@@ -43,7 +43,7 @@ function birdConfig(lab: Layout, bfdMs: number | undefined): string {
 }`,
   )
   return `router id ${lab.router.address};
-log "${routerLog(lab)}" all;
+log "${getRouterLogPath(lab)}" all;
 timeformat log iso long us;
 debug protocols { states, routes, events };
 protocol device { scan time 5; }
@@ -54,13 +54,13 @@ ${[...bfd, ...neighbours].join("\n")}
 }
 
 /** Returns the router's BGP table, or an empty list if BIRD does not respond. */
-export async function routerRoutes(lab: Layout): Promise<readonly RouterRoute[]> {
+export async function readRouterRoutes(lab: LabLayout): Promise<readonly RouterRoute[]> {
   const { out } = await run("birdc", ["-s", control(lab), "show", "route"])
   return parseRoutes(out)
 }
 
 /** Returns the next hops of the prefix in the router's kernel. */
-export async function kernelNextHops(lab: Layout, prefix: string): Promise<readonly string[]> {
+export async function readKernelNextHops(lab: LabLayout, prefix: string): Promise<readonly string[]> {
   const family = prefix.includes(":") ? "-6" : "-4"
   const { out } = await run("ip", ["-n", lab.router.namespace, family, "-j", "route", "show", prefix])
   const routes = JSON.parse(out || "[]") as { gateway?: string; nexthops?: { gateway: string }[] }[]

@@ -30,7 +30,7 @@ export function run(
 }
 
 /** Returns true if the program is on the PATH. */
-export async function installed(program: string): Promise<boolean> {
+export async function isInstalled(program: string): Promise<boolean> {
   return (await run("sh", ["-c", `command -v ${program}`])).code === 0
 }
 
@@ -38,10 +38,10 @@ export async function installed(program: string): Promise<boolean> {
  * Runs commands with `ip -batch`.
  * @throws {UserError} at the first that fails.
  */
-export async function ipBatch(namespace: string | undefined, commands: readonly string[]): Promise<void> {
+export async function runIpBatch(namespace: string | undefined, commands: readonly string[]): Promise<void> {
   const namespaceArgs = namespace === undefined ? [] : ["-n", namespace]
   const ran = await run("ip", [...namespaceArgs, "-batch", "-"], { input: `${commands.join("\n")}\n` })
-  if (ran.code !== 0) throw new UserError(`the network of the lab cannot be built: ${firstLine(ran.error)}`)
+  if (ran.code !== 0) throw new UserError(`the network of the lab cannot be built: ${getFirstLine(ran.error)}`)
 }
 
-export const firstLine = (text: string): string => text.trim().split("\n")[0] ?? ""
+export const getFirstLine = (text: string): string => text.trim().split("\n")[0] ?? ""

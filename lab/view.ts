@@ -1,16 +1,16 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import type { Lab } from "./lab.ts"
-import { kubeconfigPath } from "./layout.ts"
+import { getKubeconfigPath } from "./layout.ts"
 import { isInUserNamespace } from "./privileges.ts"
 
 /** Returns commands that the user can try in another terminal. */
-export function hints(lab: Lab): readonly string[] {
+export function listLabHints(lab: Lab): readonly string[] {
   return [
     "Inspect the lab from another terminal:",
-    `  export KUBECONFIG=${kubeconfigPath(lab.layout)}`,
+    `  export KUBECONFIG=${getKubeconfigPath(lab.layout)}`,
     "  kubectl get services,ipaddresspools -A",
-    `  ${ownCommand()} status`,
+    `  ${getTroupeCommand()} status`,
     ...(lab.network.kind === "real" ? clientHints(lab) : []),
   ]
 }
@@ -24,7 +24,7 @@ const clientHints = ({ layout }: Lab): readonly string[] => [
 const program = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
 /** Returns `troupe` if the PATH resolves it to this program, and otherwise the full path. */
-export function ownCommand(path = process.env["PATH"] ?? ""): string {
+export function getTroupeCommand(path = process.env["PATH"] ?? ""): string {
   for (const directory of path.split(":")) {
     const file = `${directory}/troupe`
     if (directory !== "" && fs.existsSync(file)) return fs.realpathSync(file) === program ? "troupe" : program

@@ -22,7 +22,7 @@ export function parseIp(text: string): Ip | undefined {
 }
 
 /** Returns the IP family of an address. */
-export const familyOf = (ip: Ip): Family => (ip.includes(":") ? "ipv6" : "ipv4")
+export const getIpFamily = (ip: Ip): Family => (ip.includes(":") ? "ipv6" : "ipv4")
 
 /** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6). The text must be canonical. */
 export const isIpv6LinkLocal = (address: string): boolean => /^fe[89ab]/.test(address)
@@ -45,7 +45,7 @@ export function ipFromNumber(number: bigint, family: Family): Ip {
 
 /** Returns the 4 or 16 bytes of an address in network order. */
 export function ipToBytes(ip: Ip): Uint8Array {
-  const length = familyOf(ip) === "ipv4" ? 4 : 16
+  const length = getIpFamily(ip) === "ipv4" ? 4 : 16
   const bytes = new Uint8Array(length)
   let rest = ipToNumber(ip)
   for (let i = length - 1; i >= 0; i--, rest >>= 8n) bytes[i] = Number(rest & 0xffn)

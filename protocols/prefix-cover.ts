@@ -1,5 +1,5 @@
 import { type Family, ipToNumber } from "./ip.ts"
-import { bitsOf, type Prefix, prefixAround } from "./prefix.ts"
+import { getAddressBits, type Prefix, toEnclosingPrefix } from "./prefix.ts"
 
 /** Aggregates prefixes into the fewest that cover exactly the same addresses. The result is sorted, IPv4 first. */
 export function aggregatePrefixes(prefixes: Iterable<Prefix>): readonly Prefix[] {
@@ -17,7 +17,7 @@ function mergePrefixes(prefixes: readonly Prefix[]): Prefix[] {
     if (last !== undefined && one.first < last.first + size(last.prefix)) continue
     // Merge sibling prefixes into their parent, repeatedly.
     for (let before = done.at(-1); before !== undefined && areSiblings(before, one); before = done.at(-1)) {
-      one = { prefix: prefixAround(before.prefix.address, before.prefix.length - 1), first: before.first }
+      one = { prefix: toEnclosingPrefix(before.prefix.address, before.prefix.length - 1), first: before.first }
       done.pop()
     }
     done.push(one)
@@ -27,7 +27,7 @@ function mergePrefixes(prefixes: readonly Prefix[]): Prefix[] {
 
 type Numbered = { readonly prefix: Prefix; readonly first: bigint }
 
-const size = ({ family, length }: Prefix): bigint => 1n << BigInt(bitsOf(family) - length)
+const size = ({ family, length }: Prefix): bigint => 1n << BigInt(getAddressBits(family) - length)
 
 const areSiblings = (a: Numbered, b: Numbered): boolean =>
   a.prefix.length === b.prefix.length &&

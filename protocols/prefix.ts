@@ -1,4 +1,4 @@
-import { type Family, familyOf, type Ip, ipFromNumber, ipToNumber, parseIp } from "./ip.ts"
+import { type Family, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "./ip.ts"
 
 /** A CIDR block, host bits zero. `text` is its canonical form and works as a `Map` key. */
 export interface Prefix {
@@ -9,12 +9,12 @@ export interface Prefix {
 }
 
 /** Returns the address length of a family in bits. */
-export const bitsOf = (family: Family): number => (family === "ipv4" ? 32 : 128)
+export const getAddressBits = (family: Family): number => (family === "ipv4" ? 32 : 128)
 
 /** Returns the prefix of this length that contains the address. The length must be valid for the family. */
-export function prefixAround(ip: Ip, length: number): Prefix {
-  const family = familyOf(ip)
-  const hostBits = BigInt(bitsOf(family) - length)
+export function toEnclosingPrefix(ip: Ip, length: number): Prefix {
+  const family = getIpFamily(ip)
+  const hostBits = BigInt(getAddressBits(family) - length)
   const address = ipFromNumber((ipToNumber(ip) >> hostBits) << hostBits, family)
   return { address, length, family, text: `${address}/${length}` }
 }
@@ -28,13 +28,14 @@ export function parsePrefix(text: string): Prefix | undefined {
   if (slash < 0) return undefined
   const ip = parseIp(text.slice(0, slash))
   const length = text.slice(slash + 1)
-  if (ip === undefined || !/^(0|[1-9]\d{0,2})$/.test(length) || Number(length) > bitsOf(familyOf(ip))) return undefined
-  return prefixAround(ip, Number(length))
+  if (ip === undefined || !/^(0|[1-9]\d{0,2})$/.test(length) || Number(length) > getAddressBits(getIpFamily(ip)))
+    return undefined
+  return toEnclosingPrefix(ip, Number(length))
 }
 
 /** Returns true if the address is in the prefix, and false if the families differ. */
 export function prefixContains(prefix: Prefix, ip: Ip): boolean {
-  if (familyOf(ip) !== prefix.family) return false
-  const hostBits = BigInt(bitsOf(prefix.family) - prefix.length)
+  if (getIpFamily(ip) !== prefix.family) return false
+  const hostBits = BigInt(getAddressBits(prefix.family) - prefix.length)
   return ipToNumber(ip) >> hostBits === ipToNumber(prefix.address) >> hostBits
 }

@@ -114,7 +114,7 @@ export interface Context<Message> {
 }
 
 /** A log level. */
-export type Severity = Exclude<keyof Log, "debugs">
+export type LogSeverity = Exclude<keyof Log, "debugs">
 
 /** A structured logger. */
 export interface Log {

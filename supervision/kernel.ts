@@ -10,7 +10,7 @@ import type { SystemCounters } from "./introspection.ts"
 import { NactAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { RunQueue } from "./run-queue.ts"
-import { defaultLiveness, threadSpec } from "./thread-host.ts"
+import { defaultLiveness, createThreadSpec } from "./thread-host.ts"
 import type { Cancel, Environment } from "./environment.ts"
 
 /** A message that could not be delivered. */
@@ -136,7 +136,7 @@ export class ActorRuntime {
     const { id, restart, shutdownMs, started } = thread
     if (entry.kind === "module") {
       const cell = this.#family(parent).add(
-        threadSpec({
+        createThreadSpec({
           id,
           url: entry.url,
           config: entry.config,

@@ -7,7 +7,7 @@ import type { Cancel, DatagramPort, Network, NetworkError, PacketPort, Random, E
 export type EnvironmentParts = Partial<Omit<Environment, "network">> & { readonly network?: Partial<Network> }
 
 /** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
-export function realEnvironment(parts: EnvironmentParts = {}): Environment {
+export function createRealEnvironment(parts: EnvironmentParts = {}): Environment {
   return {
     clock: parts.clock ?? { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     timers: parts.timers ?? { after },

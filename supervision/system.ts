@@ -73,6 +73,6 @@ export function startSystem(options: SystemOptions): System {
 }
 
 /** Returns a reference to the actor at `path` that survives restarts. */
-export function refTo<M>(path: string): ActorRef<M> {
+export function createActorRef<M>(path: string): ActorRef<M> {
   return { thread: "main", path, uid: 0 }
 }

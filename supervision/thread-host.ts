@@ -46,7 +46,7 @@ const maxHungWorkers = 2
 const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
-export function threadSpec(thread: ModuleThread): ResolvedChildSpec {
+export function createThreadSpec(thread: ModuleThread): ResolvedChildSpec {
   const { id, config, restart, shutdownMs, started } = thread
   return {
     id,

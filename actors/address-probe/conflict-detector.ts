@@ -1,13 +1,13 @@
 import type { AddressProbeResult } from "../../config/address-probes.ts"
-import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
-import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
+import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
+import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { compilePattern, decideInterfaceUse } from "../layer2/selection.ts"
+import { compileInterfacePattern, decideInterfaceUse } from "../layer2/selection.ts"
 
 export interface ConflictDetectorConfig {
   /** Regular expression in Go's syntax. Interfaces whose name matches are not probed. */
@@ -40,10 +40,10 @@ async function detect(
   config: ConflictDetectorConfig,
   environment: Environment,
 ): Promise<AddressProbeResult> {
-  const exclude = compilePattern("excludeInterfaces", config.excludeInterfaces)
+  const exclude = compileInterfacePattern("excludeInterfaces", config.excludeInterfaces)
   const interfaces = environment.packets.interfaces()
   if (!exclude.ok || !interfaces.ok) return { kind: "failed" }
-  const protocol = familyOf(address) === "ipv4" ? "arp" : "ndp"
+  const protocol = getIpFamily(address) === "ipv4" ? "arp" : "ndp"
   const usable = interfaces.value.filter(
     (link) => !link.loopback && decideInterfaceUse(link, exclude.value).decision[protocol],
   )
@@ -73,7 +73,7 @@ async function probe(
   isRetry: boolean,
   { packets, timers }: Environment,
 ): Promise<AddressProbeResult> {
-  const isIpv4 = familyOf(address) === "ipv4"
+  const isIpv4 = getIpFamily(address) === "ipv4"
   let result: AddressProbeResult = { kind: "free" }
   const socket = packets.open(
     { interfaceIndex: link.index, frames: isIpv4 ? "arp-claim" : "neighbour-advertisement" },
@@ -94,7 +94,12 @@ async function probe(
 
 /** An IPv6 retry is an ordinary solicitation, for responders that ignore duplicate address detection. */
 function probeFrame({ mac, addresses }: NetworkInterface, target: Ip, isRetry: boolean): Uint8Array {
-  if (familyOf(target) === "ipv4") return arpRequestFrame({ mac, senderIp: undefined, target, to: undefined })
+  if (getIpFamily(target) === "ipv4") return buildArpRequestFrame({ mac, senderIp: undefined, target, to: undefined })
   const linkLocal = isRetry ? addresses.find(({ address }) => address.startsWith("fe80:")) : undefined
-  return solicitationFrame({ mac, senderIp: parseIp(linkLocal?.address ?? "") ?? ("::" as Ip), target, to: undefined })
+  return buildSolicitationFrame({
+    mac,
+    senderIp: parseIp(linkLocal?.address ?? "") ?? ("::" as Ip),
+    target,
+    to: undefined,
+  })
 }

@@ -5,13 +5,13 @@ import type { Pool } from "../../config/snapshot.ts"
 import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
-import { ingressOf } from "../../decisions/allocation/pending-write.ts"
+import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
   PoolDirectory,
   PoolMessage,
-  ReconcileRequest,
-  ReconcileResult,
-  WriterMessage,
+  ServiceReconcileRequest,
+  ServiceReconcileResult,
+  StatusWriterMessage,
   AllocatorContext,
 } from "./messages.ts"
 import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
@@ -23,7 +23,7 @@ import type { RetentionSync } from "./retention-sync.ts"
 
 /** The allocator's settings, and the actors that it sends to. */
 export interface AllocatorConfig {
-  readonly writer: ActorRef<WriterMessage>
+  readonly writer: ActorRef<StatusWriterMessage>
   /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** Only Services of this class are managed. Empty selects Services without a class. */
@@ -45,8 +45,8 @@ export interface PoolEntry {
 
 export interface ServiceEntry {
   facts: ServiceFacts
-  readonly ref: ActorRef<ReconcileRequest>
-  last: ReconcileResult | undefined
+  readonly ref: ActorRef<ServiceReconcileRequest>
+  last: ServiceReconcileResult | undefined
   /** The Service has been reconciled at least once. */
   hasStarted: boolean
   /** The Service has changed since its last decision. */
@@ -57,7 +57,7 @@ export interface ServiceEntry {
 
 interface RunningReconcile {
   readonly key: ServiceKey
-  readonly mode: ReconcileRequest["mode"]
+  readonly mode: ServiceReconcileRequest["mode"]
   /** An address or port was released during this reconcile. */
   mayHaveChanged: boolean
 }
@@ -93,7 +93,7 @@ export interface AllocatorState {
   /** Services that wait for the pool of their retained address. Defined only shortly after a pool was created. */
   waitingForPool: Set<ServiceKey> | undefined
   /** Services whose actor crashed during a reconcile, with the mode to repeat after its restart. */
-  readonly crashed: Map<ServiceKey, ReconcileRequest["mode"]>
+  readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
   /** Services to retry shortly because a pool actor was restarting. */
   readonly stalled: Set<ServiceKey>
   running: RunningReconcile | undefined
@@ -151,12 +151,12 @@ export const sortForAdoption = (
 ): ServiceKey[] =>
   Array.from(services, ([key, { facts, last }]) => ({
     key,
-    count: last?.assignment?.addresses.length ?? ingressOf(facts).length,
+    count: last?.assignment?.addresses.length ?? getIngressIps(facts).length,
   }))
     .sort((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1))
     .map(({ key }) => key)
 
-type LastAssignment = Pick<ReconcileResult, "assignment">
+type LastAssignment = Pick<ServiceReconcileResult, "assignment">
 
 /** Queues a Service for a decision. Ignores unknown keys. */
 export function enqueueService(state: AllocatorState, key: ServiceKey): void {

@@ -1,9 +1,9 @@
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { type AllocatorConfig, type AllocatorState, enqueueService, createAllocatorState } from "./allocator-state.ts"
-import { addressAssigned } from "../../decisions/allocation/condition.ts"
-import type { AllocatorInternal, AllocatorMessage, AllocatorContext } from "./messages.ts"
-import { countInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
+import { addressAssignedConditionType } from "../../decisions/allocation/condition.ts"
+import type { AllocatorInternalMessage, AllocatorMessage, AllocatorContext } from "./messages.ts"
+import { countAddressesInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
 import { areAllPoolsUp, applyPoolConfiguration } from "./pool-set.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { serviceAllocationActor } from "./service.ts"
@@ -19,7 +19,7 @@ import { RetentionSync } from "./retention-sync.ts"
 import { findServiceUses } from "../../decisions/allocation/known-uses.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
-type Message = AllocatorMessage | AllocatorInternal
+type Message = AllocatorMessage | AllocatorInternalMessage
 
 /** Delay before a pool's status is written, so that a burst of assignments causes one write. */
 const statusEveryMs = 1_000
@@ -91,7 +91,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       const pool = state.pools.get(message.pool)
       if (pool === undefined) return
       // Another Service may be waiting for the released address.
-      if (pool.counters && countInUse(message.counters) < countInUse(pool.counters))
+      if (pool.counters && countAddressesInUse(message.counters) < countAddressesInUse(pool.counters))
         onAddressReleased(state, message.pool)
       pool.counters = message.counters
       if (state.poolStatusesDue.size === 0)
@@ -134,7 +134,9 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
   reservations.pruneKnownUses(existing)
   if (state.isSynced) return
   state.isSynced = true
-  const hasRunBefore = services.values().some(({ facts }) => facts.conditions?.[addressAssigned] !== undefined)
+  const hasRunBefore = services
+    .values()
+    .some(({ facts }) => facts.conditions?.[addressAssignedConditionType] !== undefined)
   state.retentionSync =
     config.retention && new RetentionSync(reservations.retention, config.retention.store, hasRunBefore, context)
   startResync(state, "everything")
@@ -208,7 +210,7 @@ export const needsReconcile = ({ type, ingress, annotations, conditions }: Servi
   type === "LoadBalancer" ||
   ingress.length > 0 ||
   annotations[poolAnnotation] !== undefined ||
-  conditions?.[addressAssigned] !== undefined
+  conditions?.[addressAssignedConditionType] !== undefined
 
 /**
  * Handles a deleted Service or a change of class. A running reconcile may still assign an address, so it finishes

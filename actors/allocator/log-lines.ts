@@ -1,19 +1,26 @@
-import type { Severity } from "../../supervision/actor.ts"
-import { type AllocationReason, describeRefusal, describeAllocationReason } from "../../decisions/allocation/reasons.ts"
+import type { LogSeverity } from "../../supervision/actor.ts"
+import {
+  type AllocationReason,
+  describeAllocationRefusal,
+  describeAllocationReason,
+} from "../../decisions/allocation/reasons.ts"
 import type { EventDraft } from "../../decisions/allocation/outcome.ts"
 
 export interface LogLine {
-  readonly level: Severity
+  readonly level: LogSeverity
   readonly message: string
   readonly fields: Readonly<Record<string, unknown>>
 }
 
 /** Returns the log lines for a decision. Messages and keys match MetalLB's controller where it has them. */
-export function logLinesOf(reasons: readonly AllocationReason[], events: readonly EventDraft[]): readonly LogLine[] {
+export function buildAllocationLogLines(
+  reasons: readonly AllocationReason[],
+  events: readonly EventDraft[],
+): readonly LogLine[] {
   return [...reasons.flatMap(linesOf), ...events.flatMap(deprecation)]
 }
 
-const clearing = (level: Severity, message: string, fields: LogLine["fields"]): LogLine => ({
+const clearing = (level: LogSeverity, message: string, fields: LogLine["fields"]): LogLine => ({
   level,
   message,
   fields: { event: "clearAssignment", ...fields },
@@ -43,7 +50,7 @@ function linesOf(reason: AllocationReason): readonly LogLine[] {
     case "not-kept":
       return [
         clearing("info", "current IP not allowed by config, clearing", {
-          error: describeRefusal(reason.refusal),
+          error: describeAllocationRefusal(reason.refusal),
           ip: reason.addresses,
         }),
       ]
@@ -56,7 +63,7 @@ function linesOf(reason: AllocationReason): readonly LogLine[] {
       return [clearing("info", message, { reason: "differentIPRequested", ip: reason.addresses })]
     }
     case "request-invalid": {
-      const fields = { event: "loadbalancerIP", error: describeRefusal(reason.error) }
+      const fields = { event: "loadbalancerIP", error: describeAllocationRefusal(reason.error) }
       return [{ level: "error", message: "invalid requested loadbalancer IPs", fields }]
     }
     case "assigned": {
@@ -69,7 +76,7 @@ function linesOf(reason: AllocationReason): readonly LogLine[] {
       return [growing]
     case "not-assigned": {
       if (reason.refusal.kind === "probe-pending") return []
-      const fields = { op: "allocateIPs", error: describeRefusal(reason.refusal) }
+      const fields = { op: "allocateIPs", error: describeAllocationRefusal(reason.refusal) }
       return [{ level: "error", message: "IP allocation failed", fields }]
     }
     case "not-restored":

@@ -8,8 +8,8 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
 import type { PoolResponse, PoolRequest, ServiceAssignment } from "../../decisions/allocation/allocation-table.ts"
-import type { PendingWrite, DesiredStatus } from "../../decisions/allocation/pending-write.ts"
-import type { AllocationVerdict, ServiceOutcome } from "../../decisions/allocation/outcome.ts"
+import type { PendingWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
+import type { AllocationVerdict, AllocationOutcome } from "../../decisions/allocation/outcome.ts"
 import type { Assignment, PoolCounters, SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
@@ -47,7 +47,7 @@ export type PoolReply =
   | { readonly kind: "not-serving" }
 
 /** Starts the reconcile of a Service. Only one runs at a time. */
-export interface ReconcileRequest {
+export interface ServiceReconcileRequest {
   readonly kind: "reconcile"
   /** `adopt`: only register the existing addresses. `converge`: make a decision and apply it. */
   readonly mode: "adopt" | "converge"
@@ -56,7 +56,7 @@ export interface ReconcileRequest {
   readonly hints: AllocationHints
   /** This is the Service's first reconcile, so no pool holds an address for it. */
   readonly isFirst: boolean
-  readonly replyTo: ActorRef<ReconcileResult>
+  readonly replyTo: ActorRef<ServiceReconcileResult>
 }
 
 /** The active pools. Replaced when they change or become exhausted. */
@@ -67,7 +67,7 @@ export interface PoolDirectory {
   readonly exhausted: ReadonlySet<string>
 }
 
-export interface ReconcileResult {
+export interface ServiceReconcileResult {
   /** The result is `retry` if a pool was unavailable, so that no decision was made. */
   readonly kind: "done" | "retry"
   readonly assignment: ServiceAssignment | undefined
@@ -79,18 +79,18 @@ export interface ReconcileResult {
 }
 
 /** Messages to the writer actor. */
-export type WriterMessage =
+export type StatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
-  | { readonly kind: "desire"; readonly service: ServiceFacts; readonly desired: DesiredStatus }
+  | { readonly kind: "desire"; readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
   /** Drops the pending write because the watch shows it, or a later change. */
   | { readonly kind: "settled"; readonly key: ServiceKey }
   | { readonly kind: "pending-write"; readonly key: ServiceKey; readonly replyTo: ActorRef<PendingWrite | undefined> }
   | { readonly kind: "event"; readonly event: ServiceEvent }
   | { readonly kind: "pool-status"; readonly status: PoolStatus }
   | { readonly kind: "configuration-report"; readonly condition: ConfigurationCondition }
-  | { readonly kind: "metrics"; readonly replyTo: ActorRef<WriterMetrics> }
+  | { readonly kind: "metrics"; readonly replyTo: ActorRef<StatusWriterMetrics> }
 
-export interface WriterMetrics {
+export interface StatusWriterMetrics {
   /** Writes of Service statuses. A conflict counts as an error. */
   readonly writing: WorkCounts
   readonly workers: number
@@ -103,14 +103,14 @@ export type AllocatorMessage =
   | { readonly kind: "explain"; readonly key: ServiceKey; readonly replyTo: ActorRef<LatestAllocation | undefined> }
 
 /** Messages from the allocator's children and timers. */
-export type AllocatorInternal =
+export type AllocatorInternalMessage =
   | { readonly kind: "pool-up"; readonly pool: string; readonly incarnation: ActorRef<PoolMessage> }
   | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolCounters }
   | { readonly kind: "service-up"; readonly key: ServiceKey }
   | {
       readonly kind: "reconciled"
       readonly key: ServiceKey
-      readonly outcome: ReconcileResult | undefined
+      readonly outcome: ServiceReconcileResult | undefined
       readonly timedOut: boolean
     }
   | { readonly kind: "retry" }
@@ -120,7 +120,7 @@ export type AllocatorInternal =
   /** A ConfigMap request has completed, or a watched ConfigMap has changed. */
   | { readonly kind: "wake" }
 
-export type AllocatorContext = Context<AllocatorMessage | AllocatorInternal>
+export type AllocatorContext = Context<AllocatorMessage | AllocatorInternalMessage>
 
 /** The values of the allocator's metrics. */
 export interface AllocatorMetrics {
@@ -133,7 +133,7 @@ export interface AllocatorMetrics {
     /** Number of Services with an address from this pool. */
     readonly services: number
   }[]
-  readonly services: Readonly<Record<ServiceOutcome["state"] | "undecided", number>>
+  readonly services: Readonly<Record<AllocationOutcome["state"] | "undecided", number>>
   /** All current assignments. */
   readonly addresses: readonly { readonly service: ServiceKey; readonly ip: string }[]
   /** Number of reconciles since the allocator started. */

@@ -5,7 +5,7 @@ import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
 const none: PoolCounters = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
 
-export const countInUse = ({ assigned }: PoolCounters): bigint => assigned.ipv4 + assigned.ipv6
+export const countAddressesInUse = ({ assigned }: PoolCounters): bigint => assigned.ipv4 + assigned.ipv6
 
 export const toPoolStatus = (name: string, { assigned, available }: PoolCounters): PoolStatus => ({
   name,
@@ -36,8 +36,8 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
   return {
     pools: pools.map(([pool, { counters = none }]) => {
       const { ipv4, ipv6 } = counters.available
-      const total = countInUse(counters) + ipv4 + ipv6
-      return { pool, inUse: countInUse(counters), total, counters, services: holders.get(pool) ?? 0 }
+      const total = countAddressesInUse(counters) + ipv4 + ipv6
+      return { pool, inUse: countAddressesInUse(counters), total, counters, services: holders.get(pool) ?? 0 }
     }),
     services,
     addresses,

@@ -3,16 +3,16 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { handlePoolRequest } from "../../decisions/allocation/allocation-table.ts"
-import type { AllocatorInternal, PoolMessage, PoolReply } from "./messages.ts"
+import type { AllocatorInternalMessage, PoolMessage, PoolReply } from "./messages.ts"
 import { PoolAllocator, type PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
-export interface PoolConfig {
+export interface PoolActorConfig {
   readonly pool: Pool
-  readonly allocator: ActorRef<AllocatorInternal>
+  readonly allocator: ActorRef<AllocatorInternalMessage>
 }
 
 interface PoolState {
-  readonly allocator: ActorRef<AllocatorInternal>
+  readonly allocator: ActorRef<AllocatorInternalMessage>
   readonly addresses: PoolAllocator
   /** False until adoption is complete. Before that, an address that looks free may be in use. */
   readonly isServing: boolean
@@ -21,7 +21,7 @@ interface PoolState {
 }
 
 /** Owns the addresses of one IPAddressPool. */
-export const poolActor: Actor<PoolConfig, PoolState, PoolMessage> = {
+export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
   kind: "pool",
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)

@@ -4,13 +4,13 @@ import {
   encodeProbeRequest,
   probeConfigMap,
 } from "../../config/address-probes.ts"
-import { compile, selectAllocationFacts } from "../../config/compile.ts"
+import { compileConfiguration, selectAllocationFacts } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
 import type { ProbeStatus } from "../../decisions/allocation/address-candidate.ts"
 import { findPool } from "../../decisions/allocation/pool-index.ts"
 import type { Reservations } from "../../decisions/allocation/reservations.ts"
-import { familyOf, type Ip, ipToNumber } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import type { AllocatorContext } from "./messages.ts"
 
 const timeoutMs = 2_000
@@ -160,7 +160,7 @@ export class ProbeCoordinator {
   #selectNodes(address: Ip): readonly string[] {
     const facts = this.#configuration
     if (facts === undefined) return []
-    const compiled = compile({ ...selectAllocationFacts(facts), l2Advertisements: facts.l2Advertisements })
+    const compiled = compileConfiguration({ ...selectAllocationFacts(facts), l2Advertisements: facts.l2Advertisements })
     const pool = compiled.ok ? findPool(compiled.value.pools, [address]) : undefined
     const covered = facts.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
     const lastFailureMs = ({ name }: NodeFacts) => this.#inconclusiveAtMs.get(name) ?? -1
@@ -173,6 +173,6 @@ export class ProbeCoordinator {
 
 /** Returns the number of bits after the common prefix. A node with a small distance is probably in the same subnet. */
 function distanceBits({ internalIPs }: NodeFacts, address: Ip): number {
-  const own = internalIPs.filter((ip) => familyOf(ip) === familyOf(address))
+  const own = internalIPs.filter((ip) => getIpFamily(ip) === getIpFamily(address))
   return Math.min(128, ...own.map((ip) => (ipToNumber(ip) ^ ipToNumber(address)).toString(2).length))
 }

@@ -2,7 +2,12 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { WorkResult } from "../../common/work-meter.ts"
 import { type AllocatorState, enqueueService, sortForAdoption, type ServiceEntry } from "./allocator-state.ts"
 import { invalidateExhaustedPools, cacheExhaustedPools } from "./exhausted.ts"
-import type { AllocatorInternal, ReconcileRequest, ReconcileResult, AllocatorContext } from "./messages.ts"
+import type {
+  AllocatorInternalMessage,
+  ServiceReconcileRequest,
+  ServiceReconcileResult,
+  AllocatorContext,
+} from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 import { findPendingProbe } from "../../decisions/allocation/reasons.ts"
@@ -36,7 +41,7 @@ export function startResync(state: AllocatorState, changed: ReadonlySet<string> 
   state.stalled.clear()
 }
 
-function isSettled(last: ReconcileResult | undefined, changed: ReadonlySet<string>): boolean {
+function isSettled(last: ServiceReconcileResult | undefined, changed: ReadonlySet<string>): boolean {
   const decision = last?.verdict?.decision
   if (last?.kind !== "done" || !last.isCertain || decision === undefined) return false
   if (decision.state === "not-wanted") return true
@@ -114,7 +119,7 @@ function prepareDecision(state: AllocatorState, entry: ServiceEntry, context: Al
 function startReconcile(
   state: AllocatorState,
   key: ServiceKey,
-  mode: ReconcileRequest["mode"],
+  mode: ServiceReconcileRequest["mode"],
   context: AllocatorContext,
 ): void {
   const queue = mode === "adopt" ? state.adopting : state.converging
@@ -130,7 +135,7 @@ function startReconcile(
   const { directory: pools } = state
   const isFirst = !entry.hasStarted
   entry.hasStarted = true
-  const reply = context.ask<ReconcileRequest, ReconcileResult>(
+  const reply = context.ask<ServiceReconcileRequest, ServiceReconcileResult>(
     entry.ref,
     (replyTo) => ({ kind: "reconcile", mode, service: entry.facts, pools, hints, isFirst, replyTo }),
     reconcileTimeoutMs,
@@ -145,7 +150,7 @@ function startReconcile(
 /** Records the result of a reconcile, and requeues the Service if necessary. */
 export function onReconciled(
   state: AllocatorState,
-  { key, outcome, timedOut }: Extract<AllocatorInternal, { kind: "reconciled" }>,
+  { key, outcome, timedOut }: Extract<AllocatorInternalMessage, { kind: "reconciled" }>,
   context: AllocatorContext,
 ): void {
   const { mode, mayHaveChanged } = state.running ?? { mode: "converge", mayHaveChanged: true }
@@ -217,7 +222,7 @@ export function onServiceActorStarted(state: AllocatorState, key: ServiceKey): v
 }
 
 /** Maps a reconcile result to the `result` label of controller-runtime's metrics. */
-function resultOf(outcome: ReconcileResult | undefined): WorkResult {
+function resultOf(outcome: ServiceReconcileResult | undefined): WorkResult {
   if (outcome === undefined) return "error"
   return outcome.kind === "retry" ? "requeue_after" : "success"
 }

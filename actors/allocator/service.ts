@@ -1,4 +1,4 @@
-import { quoted } from "../../common/plain-text.ts"
+import { quoteText } from "../../common/plain-text.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
@@ -10,30 +10,30 @@ import {
   applyGrant,
   type ServiceAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
-import { converge, hasReleased } from "../../decisions/allocation/decide.ts"
+import { converge, releasesAddress } from "../../decisions/allocation/decide.ts"
 import { findCachedRefusal } from "./exhausted.ts"
-import { stackFamilyOf } from "../../decisions/allocation/families.ts"
-import { logLinesOf } from "./log-lines.ts"
+import { getStackFamily } from "../../decisions/allocation/families.ts"
+import { buildAllocationLogLines } from "./log-lines.ts"
 import {
   type PendingWrite,
-  ingressOf,
+  getIngressIps,
   isWritePending,
   predatesWrite,
   buildDesiredStatus,
   applyPendingWrite,
 } from "../../decisions/allocation/pending-write.ts"
 import type {
-  AllocatorInternal,
+  AllocatorInternalMessage,
   PoolDirectory,
   PoolMessage,
   PoolReply,
-  ReconcileRequest,
-  ReconcileResult,
-  WriterMessage,
+  ServiceReconcileRequest,
+  ServiceReconcileResult,
+  StatusWriterMessage,
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { Assignment } from "../../decisions/allocation/pool-allocator.ts"
-import { sharingTermsOf } from "../../decisions/allocation/request.ts"
+import { getSharingTerms } from "../../decisions/allocation/request.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
 
 /** Pools and the writer reply from memory, so a timeout indicates a failure. */
@@ -41,8 +41,8 @@ const requestTimeoutMs = 10_000
 
 export interface ServiceAllocationConfig {
   readonly key: ServiceKey
-  readonly allocator: ActorRef<AllocatorInternal>
-  readonly writer: ActorRef<WriterMessage>
+  readonly allocator: ActorRef<AllocatorInternalMessage>
+  readonly writer: ActorRef<StatusWriterMessage>
   /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
 }
@@ -56,10 +56,10 @@ interface ServiceState extends ServiceAllocationConfig {
   readonly hasPendingWrite: boolean
 }
 
-type Self = Context<ReconcileRequest>
+type Self = Context<ServiceReconcileRequest>
 
 /** Reconciles one LoadBalancer Service: requests addresses from the pools and sends the status to the writer. */
-export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState, ReconcileRequest> = {
+export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState, ServiceReconcileRequest> = {
   kind: "service",
   start(config, context) {
     context.send(config.allocator, { kind: "service-up", key: config.key })
@@ -87,7 +87,7 @@ async function fetchPendingWrite(
   context: Self,
 ): Promise<PendingWrite | undefined> {
   const { key, writer } = state
-  const reply = await context.ask<WriterMessage, PendingWrite | undefined>(
+  const reply = await context.ask<StatusWriterMessage, PendingWrite | undefined>(
     writer,
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
@@ -106,14 +106,14 @@ interface ObservedService {
   /** The Service as it will be after the pending write. */
   readonly effective: ServiceFacts
 }
-type Reconciled = readonly [ServiceState, ReconcileResult]
+type Reconciled = readonly [ServiceState, ServiceReconcileResult]
 
 const toResult = (
-  kind: ReconcileResult["kind"],
+  kind: ServiceReconcileResult["kind"],
   state: ServiceState,
   verdict?: AllocationVerdict,
   hasReleasedAddress = false,
-): ReconcileResult => ({
+): ServiceReconcileResult => ({
   kind,
   assignment: state.assignment,
   isCertain: state.isCertain,
@@ -125,7 +125,7 @@ const toResult = (
 async function adopt(
   state: ServiceState,
   observed: ObservedService,
-  { pools }: ReconcileRequest,
+  { pools }: ServiceReconcileRequest,
   context: Self,
 ): Promise<Reconciled> {
   const wanted = state.assignment ?? readAssignment(observed.effective)
@@ -156,16 +156,16 @@ async function adopt(
 
 /** Reads the assignment from a Service's status. Returns undefined if there is no valid one. */
 export function readAssignment(service: ServiceFacts): Assignment | undefined {
-  const ingress = ingressOf(service)
-  if (service.type !== "LoadBalancer" || !stackFamilyOf(ingress).ok) return undefined
-  return { terms: sharingTermsOf(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
+  const ingress = getIngressIps(service)
+  if (service.type !== "LoadBalancer" || !getStackFamily(ingress).ok) return undefined
+  return { terms: getSharingTerms(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
 }
 
 /** Runs the allocation decision against the pool actors and applies the verdict. */
 async function decideAndApply(
   state: ServiceState,
   observed: ObservedService,
-  { pools, hints }: ReconcileRequest,
+  { pools, hints }: ServiceReconcileRequest,
   context: Self,
 ): Promise<Reconciled> {
   const steps = converge(observed.effective, pools.definitions, hints)
@@ -206,7 +206,7 @@ const cachedResponse = (
 
 /** An actor that did not know its assignment may have released any address. */
 const mayHaveReleased = (before: ServiceState, now: ServiceState): boolean =>
-  !before.isCertain || hasReleased(before.assignment, now.assignment)
+  !before.isCertain || releasesAddress(before.assignment, now.assignment)
 
 /** Sends a request to a pool. Returns undefined if the pool is unavailable. */
 async function sendRequest(
@@ -250,7 +250,7 @@ function replaceAssignment(
 function overwriterOf({ assignment }: ServiceState, { facts, pendingWrite }: ObservedService): string | undefined {
   if (assignment === undefined || pendingWrite !== undefined || facts.type !== "LoadBalancer") return undefined
   if (facts.ingress.length === 0) return ""
-  return ingressOf(facts).join() === assignment.addresses.join() ? undefined : facts.foreignStatusWriter
+  return getIngressIps(facts).join() === assignment.addresses.join() ? undefined : facts.foreignStatusWriter
 }
 
 /** Sends the logs, Events, history entry and status for a verdict. Returns true if a write is pending. */
@@ -265,9 +265,9 @@ function applyVerdict(
   const { key, writer, history } = state
   const { facts, pendingWrite, effective } = observed
   // A reconcile that changes nothing is not logged.
-  for (const { level, message, fields } of decision.hasChanged ? logLinesOf(reasons, decision.events) : [])
+  for (const { level, message, fields } of decision.hasChanged ? buildAllocationLogLines(reasons, decision.events) : [])
     context.log[level](message, { service: key, ...fields })
-  if (decision.hasChanged && decision.ingress.length === 0 && ingressOf(effective).length > 0) {
+  if (decision.hasChanged && decision.ingress.length === 0 && getIngressIps(effective).length > 0) {
     const message = "removed loadbalancer from service, services will be reprocessed"
     context.log.info(message, { event: "serviceUpdated", service: key })
   }
@@ -281,7 +281,7 @@ function applyVerdict(
     const decided = {
       atMs,
       service: key,
-      before: ingressOf(effective),
+      before: getIngressIps(effective),
       decision,
       reasons,
       ...(overwrittenBy !== undefined && { overwrittenBy }),
@@ -299,7 +299,7 @@ const statusOverwritten = (manager: string) =>
   ({
     type: "Warning",
     reason: "StatusOverwritten",
-    message: `Another program (field manager ${quoted(manager)}) overwrote status.loadBalancer. Disable it, or separate the two with spec.loadBalancerClass.`,
+    message: `Another program (field manager ${quoteText(manager)}) overwrote status.loadBalancer. Disable it, or separate the two with spec.loadBalancerClass.`,
   }) as const
 
 function refOf({ refs }: PoolDirectory, name: string) {

@@ -2,8 +2,12 @@ import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { ingressOf, type PendingWrite, type DesiredStatus } from "../../decisions/allocation/pending-write.ts"
-import type { WriterMessage } from "./messages.ts"
+import {
+  getIngressIps,
+  type PendingWrite,
+  type DesiredServiceStatus,
+} from "../../decisions/allocation/pending-write.ts"
+import type { StatusWriterMessage } from "./messages.ts"
 
 /** Maximum number of concurrent status writes. */
 const maxInFlight = 16
@@ -11,12 +15,12 @@ const backoffMs = { min: 200, max: 30_000 }
 /** Maximum number of earlier statuses remembered per Service. */
 const maxBaseIngresses = 4
 
-export interface WriterConfig {
+export interface StatusWriterConfig {
   readonly api: ClusterApi
 }
 
 type Message =
-  | WriterMessage
+  | StatusWriterMessage
   | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: WriteOutcome }
   | { readonly kind: "retry"; readonly key: ServiceKey }
 
@@ -28,7 +32,7 @@ interface Entry extends PendingWrite {
   /** The phase is `delayed` after a failed write. It is retried after a back-off, or at once when the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The latest decision made while a write was in flight. */
-  readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredStatus }
+  readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
   /** The entry is dropped when the write in flight completes. */
   readonly settled: boolean
   readonly failures: number
@@ -47,7 +51,7 @@ interface WriterState {
  * Writes Service statuses asynchronously. Each Service has at most one write in flight, and the latest decision wins.
  * Remembers writes until the watch shows them, so that a restarted Service actor can take them into account.
  */
-export const writerActor: Actor<WriterConfig, WriterState, Message> = {
+export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> = {
   kind: "writer",
   start: ({ api }, { environment }) => ({
     api,
@@ -105,7 +109,7 @@ export const writerActor: Actor<WriterConfig, WriterState, Message> = {
   },
 }
 
-function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredStatus): void {
+function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredServiceStatus): void {
   const { entries } = state
   const entry = entries.get(service.key)
   if (entry === undefined || entry.uid !== service.uid) {
@@ -122,13 +126,13 @@ function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredS
   else makeReady(state, service.key, updateEntry(current, service, desired))
 }
 
-const createEntry = (service: ServiceFacts, desired: DesiredStatus): Entry => ({
+const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entry => ({
   uid: service.uid,
   service,
   desired,
   resourceVersion: service.resourceVersion,
   basedOn: [service.resourceVersion],
-  baseIngresses: [ingressOf(service)],
+  baseIngresses: [getIngressIps(service)],
   written: false,
   phase: "ready",
   settled: false,
@@ -136,7 +140,7 @@ const createEntry = (service: ServiceFacts, desired: DesiredStatus): Entry => ({
 })
 
 /** Replaces the desired status. If the watch lags behind our last write, keeps that write's resource version. */
-function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredStatus): Entry {
+function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
   const { next: _next, ...rest } = entry
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
@@ -157,7 +161,7 @@ function latestPendingWrite(entry: Entry | undefined): PendingWrite | undefined 
 const withAttempted = ({ baseIngresses, desired }: Entry) =>
   [...baseIngresses, desired.ingress].slice(-maxBaseIngresses)
 
-const isSameStatus = (a: DesiredStatus, b: DesiredStatus) =>
+const isSameStatus = (a: DesiredServiceStatus, b: DesiredServiceStatus) =>
   a.ingress.join() === b.ingress.join() &&
   [a.annotations, a.conditions].every((part, i) => {
     const other = [b.annotations, b.conditions][i] ?? {}

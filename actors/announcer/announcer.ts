@@ -12,40 +12,40 @@ import { logConfigurationVerdict, applyResources, withResources } from "./config
 import { computeDrainStatus } from "./drain-status.ts"
 import { listServicesToDecide, recordDrainDecision, recordHandOverEnd } from "./drain.ts"
 import {
-  decideAll,
+  decideAllServices,
   onDecided,
-  decideOne,
-  evaluateDue,
-  renewView,
+  decideOneService,
+  evaluateQueuedServices,
+  refreshClusterView,
   onServiceChanged,
   onServiceStarted,
 } from "./evaluate.ts"
-import { announcementsOf, storeEndpoints, withNode, pruneUnlisted } from "./facts.ts"
+import { collectAnnouncements, storeEndpoints, withNode, pruneDeletedObjects } from "./facts.ts"
 import { describeJoinBlocker } from "./joining.ts"
-import { recordOwnershipChange, withReport } from "./layer2-table.ts"
-import { receiveMembers, type Membership, acceptMembers, withContested, withMembership } from "./members.ts"
+import { recordOwnershipChange, withLayer2Report } from "./layer2-table.ts"
+import { receiveMembers, type Membership, acceptMembers, withContestedAddresses, withMembership } from "./members.ts"
 import { type AnnouncerState, initialAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { claimTakenAfterMs } from "./sticky-claims.ts"
+import { takeoverClaimDelayMs } from "./sticky-claims.ts"
 import {
   updateClaims,
-  flush,
+  flushPublications,
   scheduleFlush,
   publishDrain,
   publishNodeMeta,
   subscribeToLayer2,
   publishNetworkState,
   reportServices,
-  resend,
-  publishInputsOf,
+  resendDesiredState,
+  getPublishInputs,
   resendTable,
   publishToWitness,
   onThreadStarted,
-  topics,
+  publishTopics,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { withYielded, logYielded } from "./witness.ts"
-import { countEndpoints } from "./young-endpoints.ts"
+import { withWitnessYields, logWitnessYields } from "./witness.ts"
+import { selectStableEndpoints } from "./young-endpoints.ts"
 
 /**
  *     API actor ── facts ──►┌───────────┐── evaluate ──►┌─────────┐ one per Service,
@@ -56,7 +56,7 @@ import { countEndpoints } from "./young-endpoints.ts"
  *                            └─ Services ─────────► ../reports
  *
  * Decides the affected Services when facts change, and publishes the result. Both steps are messages to itself (`evaluate-due`,
- * `flush`), so all changes in the mailbox are handled in one batch.
+ * `flushPublications`), so all changes in the mailbox are handled in one batch.
  * Recipients get only the keys that changed (`supervision/desired-state.ts`).
  */
 export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMessage> = {
@@ -89,9 +89,9 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
 function propagateChanges(before: AnnouncerState, state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const isChanged = !isSame(before, state)
   if (isChanged) {
-    renewView(state, context)
+    refreshClusterView(state, context)
     joinWhenReady(state, context)
-    if (!isSame(publishInputsOf(before), publishInputsOf(state))) {
+    if (!isSame(getPublishInputs(before), getPublishInputs(state))) {
       state.pending.isDirty = true
       // If the view changed, the flush follows the decisions that the change causes.
       if (state.view === before.view) scheduleFlush(state, context)
@@ -119,12 +119,12 @@ function onEndpoints(
     facts.synced && view?.hasFailoverRanks === true && service !== undefined && hasLocalTrafficPolicy(service)
   const before = { counted: facts.endpoints.get(key), young: facts.young.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
-  const { counted, young } = mayWait ? countEndpoints(all, before, nowMs) : { counted: all, young: undefined }
+  const { counted, young } = mayWait ? selectStableEndpoints(all, before, nowMs) : { counted: all, young: undefined }
   setOrDelete(facts.young, key, young)
   if (young !== undefined)
     context.timers.set(`endpoints:${key}`, Math.ceil(young.dueMs - nowMs), { kind: "endpoints-due", key })
   storeEndpoints(facts, key, counted)
-  decideOne(state, key, context)
+  decideOneService(state, key, context)
 }
 
 function handle(state: AnnouncerState, message: AnnouncerMessage, context: Context<AnnouncerMessage>): void {
@@ -192,15 +192,15 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     case "thread-started":
       return onThreadStarted(state, message.thread, context)
     case "peers-started":
-      return resend(state, "routes", "fullUpdate", context)
+      return resendDesiredState(state, "routes", "fullUpdate", context)
     case "resync":
-      return resend(state, message.topic, "fullUpdate", context)
+      return resendDesiredState(state, message.topic, "fullUpdate", context)
     case "check-versions":
-      for (const topic of topics) resend(state, topic, "versionCheck", context)
+      for (const topic of publishTopics) resendDesiredState(state, topic, "versionCheck", context)
       return
     case "reports-started":
       if (state.neighbours !== undefined) context.send(config.reports, state.neighbours)
-      return resend(state, "services", "fullUpdate", context)
+      return resendDesiredState(state, "services", "fullUpdate", context)
     case "last-valid": {
       const { configuration } = state
       if (configuration.snapshot === undefined) state.configuration = { ...configuration, snapshot: message.snapshot }
@@ -215,14 +215,14 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       return
     case "evaluate-due":
       // If a decision was requested, its result schedules the flush, after the decisions that are already queued.
-      if (!evaluateDue(state, context)) scheduleFlush(state, context)
+      if (!evaluateQueuedServices(state, context)) scheduleFlush(state, context)
       return
     case "decided":
       onDecided(state, message, context)
       recordDrainDecision(drain, message)
       return scheduleFlush(state, context)
     case "flush":
-      flush(state, context)
+      flushPublications(state, context)
       if (state.configuration.refusedFor !== undefined) configure(state, context)
       return
     case "drain":
@@ -267,11 +267,11 @@ function onSynced(
 ): void {
   for (const key of state.facts.records.keys())
     if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
-  state.facts = pruneUnlisted(state.facts, listed)
+  state.facts = pruneDeletedObjects(state.facts, listed)
   // Speaker Pods are not watched.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
-  decideAll(state, context)
+  decideAllServices(state, context)
 }
 
 /** Activates the newest configuration if it is acceptable. Called again while a Service blocks it. */
@@ -279,7 +279,12 @@ function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): v
   const { config, configuration, facts } = state
   if (configuration.facts === undefined) return
   const { nodeName } = config
-  const { next, verdict } = applyResources(configuration, configuration.facts, config, announcementsOf(facts.records))
+  const { next, verdict } = applyResources(
+    configuration,
+    configuration.facts,
+    config,
+    collectAnnouncements(facts.records),
+  )
   state.configuration = next
   logConfigurationVerdict(verdict, configuration, context.log)
   if (verdict.kind === "accepted") context.send(config.stateHolder, verdict)
@@ -350,7 +355,7 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
   if (config.witness === undefined || witness.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
   const by = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = withYielded(witness, by, nowMs)
+  const { next, dueMs } = withWitnessYields(witness, by, nowMs)
   state.witness = next
   for (const text of next.yielded.symmetricDifference(witness.yielded)) {
     const ip = parseIp(text)
@@ -358,12 +363,12 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
   }
   if (dueMs === Number.POSITIVE_INFINITY) timers.cancel("witness")
   else timers.set("witness", dueMs - nowMs, { kind: "witness-due" })
-  logYielded(witness, next, log)
+  logWitnessYields(witness, next, log)
 }
 
 function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: Context<AnnouncerMessage>): void {
   const known = state.layer2.report
-  state.layer2 = withReport(state.layer2, report, context.environment.clock.monotonicMs())
+  state.layer2 = withLayer2Report(state.layer2, report, context.environment.clock.monotonicMs())
   if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateClaims(state, context)
   publishToWitness(state, context)
 }
@@ -377,10 +382,10 @@ function onLayer2Event(state: AnnouncerState, message: Layer2Event, context: Con
   recordOwnershipChange(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", claimTakenAfterMs, { kind: "claims-due" })
+    context.timers.set("claims", takeoverClaimDelayMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
-  const { next, syncWith } = withContested(members, message, nowMs)
+  const { next, syncWith } = withContestedAddresses(members, message, nowMs)
   state.members = next
   if (syncWith !== undefined) context.send(config.gossip, { kind: "sync", name: syncWith })
 }

@@ -5,8 +5,8 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
   hasLocalTrafficPolicy,
   isEndpointReady,
-  endpointNodes,
-  servingEndpoints,
+  listEndpointNodes,
+  listServingEndpoints,
 } from "../../decisions/announcement/endpoints.ts"
 import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
@@ -45,7 +45,7 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): CountB
     const ready =
       view.mixedRing === true
         ? 0
-        : endpointNodes(servingEndpoints(endpoints).filter(isEndpointReady)).intersection(announcing).size
-    return ready > 0 ? ready : endpointNodes(servingEndpoints(endpoints)).intersection(announcing).size
+        : listEndpointNodes(listServingEndpoints(endpoints).filter(isEndpointReady)).intersection(announcing).size
+    return ready > 0 ? ready : listEndpointNodes(listServingEndpoints(endpoints)).intersection(announcing).size
   }
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
-import { compile } from "../../config/compile.ts"
+import { compileConfiguration } from "../../config/compile.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import type { ConfigurationFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
@@ -58,7 +58,7 @@ export function decideConfiguration(
   active: Snapshot | undefined,
   announcements: Announcements,
 ): ConfigurationVerdict {
-  const compiled = compile(facts, { nodeName, mode })
+  const compiled = compileConfiguration(facts, { nodeName, mode })
   if (!compiled.ok) return { kind: "invalid", errors: compiled.error }
   const snapshot = compiled.value
   const notes = findModeWarnings(mode, facts).map(({ text }) => text)
@@ -78,7 +78,7 @@ export function toConfigurationCondition(verdict: ConfigurationVerdict): Configu
     verdict.kind === "invalid"
       ? verdict.errors.map(({ text }) => text)
       : verdict.kind === "refused"
-        ? [describeRefusal(verdict.service)]
+        ? [describeRejectedConfiguration(verdict.service)]
         : undefined
   if (texts === undefined) {
     const notes = "notes" in verdict ? verdict.notes : []
@@ -87,9 +87,10 @@ export function toConfigurationCondition(verdict: ConfigurationVerdict): Configu
   return { status: "False", reason: "ConfigurationError", message: `configuration error: ${texts.join("\n")}` }
 }
 
-export const refusal = "service has no configuration under new config"
+export const configurationRefusalMessage = "service has no configuration under new config"
 
-export const describeRefusal = (service: ServiceKey): string => `${service}: ${refusal}`
+export const describeRejectedConfiguration = (service: ServiceKey): string =>
+  `${service}: ${configurationRefusalMessage}`
 
 /** Formats a validation error with its object and field. */
 export const formatConfigurationError = ({ object, field, text }: ValidationError): string =>
@@ -129,7 +130,7 @@ export function applyResources(
 
 function errorTextsOf(verdict: ConfigurationVerdict): readonly string[] {
   if (verdict.kind === "invalid") return verdict.errors.map(formatConfigurationError)
-  return verdict.kind === "refused" ? [describeRefusal(verdict.service)] : []
+  return verdict.kind === "refused" ? [describeRejectedConfiguration(verdict.service)] : []
 }
 
 /** Logs the verdict. A configuration that is refused again because of the same Service is logged only once. */
@@ -151,6 +152,10 @@ export function logConfigurationVerdict(
     }
     case "refused":
       if (refusedFor === verdict.service) return
-      return log.error("new configuration rejected", { op: "setConfig", service: verdict.service, error: refusal })
+      return log.error("new configuration rejected", {
+        op: "setConfig",
+        service: verdict.service,
+        error: configurationRefusalMessage,
+      })
   }
 }

@@ -3,20 +3,20 @@ import { policiesVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import {
-  advertisementsFor,
+  selectAdvertisements,
   listConsideredNodes,
   buildElectionContext,
   type SharedAddress,
-  preferenceScoreOf,
+  computePreferenceScore,
   findExclusion,
   findMetallbExclusion,
 } from "../../decisions/announcement/candidates.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type ElectionFacts, buildElectionFacts } from "../../decisions/announcement/policies.ts"
-import { serviceAddresses } from "../../decisions/announcement/service.ts"
+import { resolveServiceAddresses } from "../../decisions/announcement/service.ts"
 import { noSpread, type Spread, type SpreadEntry, distributeAddresses } from "../../decisions/announcement/spread.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import { type KnownMembers, livenessOf } from "./members.ts"
+import { type KnownMembers, decideLiveness } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the policy `spread`. */
@@ -46,7 +46,7 @@ export function collectElectionFacts(
     const problem = nodeMeta === undefined ? "is not a Troupe speaker" : "does not support election policies"
     return { kind: "off", reason: `${name} ${problem}` }
   }
-  const liveness = livenessOf(config, members)
+  const liveness = decideLiveness(config, members)
   if (liveness === "on") return buildElectionFacts(metas, spread)
   return { kind: "off", reason: `fast fail-over is off (${liveness?.off ?? "not configured"})` }
 }
@@ -84,16 +84,16 @@ function spreadEntry(
   shared: SharedAddress | undefined,
 ): SpreadEntry | undefined {
   const { speakers } = view
-  const found = serviceAddresses(service, view)
+  const found = resolveServiceAddresses(service, view)
   if (found === undefined || speakers === "unknown") return undefined
   const { ips, pool } = found
-  const advertisements = advertisementsFor(service, pool.l2Advertisements)
+  const advertisements = selectAdvertisements(service, pool.l2Advertisements)
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.spread !== true) return undefined
   const nodes = listConsideredNodes(view, speakers)
   // Preferences come first: addresses are distributed over the nodes with the highest score.
   const preferred = (among: readonly string[]): readonly string[] => {
-    const scores = among.map((node) => preferenceScoreOf(node, advertisements))
+    const scores = among.map((node) => computePreferenceScore(node, advertisements))
     const maxScore = Math.max(...scores)
     return among.filter((_, i) => scores[i] === maxScore)
   }

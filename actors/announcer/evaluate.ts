@@ -8,13 +8,13 @@ import type { Context } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
-import { servicesSharing, sharedAddressOf } from "../../decisions/announcement/shared-address.ts"
+import { findSharingServices, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
 import { compareViews, isAffected } from "../../decisions/announcement/view-change.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
 import { collectElectionFacts, updateSpread } from "./election-facts.ts"
-import { inputOf, isManagedService, prefixesOf, updateRecord } from "./facts.ts"
-import { downLinksIn, livenessOf, memberStateOf } from "./members.ts"
+import { buildDecisionInput, isManagedService, listAdvertisedPrefixes, updateServiceRecord } from "./facts.ts"
+import { collectDownLinks, decideLiveness, toSegmentMemberState } from "./members.ts"
 import { type DecisionResult, announcedServiceActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
@@ -38,16 +38,18 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
         .values()
         .some(
           (member) =>
-            member.name !== config.nodeName && member.nodeMeta === undefined && memberStateOf(member) === "alive",
+            member.name !== config.nodeName &&
+            member.nodeMeta === undefined &&
+            toSegmentMemberState(member) === "alive",
         ) || undefined,
     nodesWithoutPeer: nodesWithoutPeer(state),
     interfaces: layer2.report && namedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
     masters: namedPorts(snapshot, layer2.report?.masters),
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
-    hasFailoverRanks: livenessOf(config, members) === "on" || undefined,
+    hasFailoverRanks: decideLiveness(config, members) === "on" || undefined,
     election: collectElectionFacts(config, snapshot, members, spreading),
-    downLinks: livenessOf(config, members) === "on" ? downLinksIn(members) : undefined,
+    downLinks: decideLiveness(config, members) === "on" ? collectDownLinks(members) : undefined,
     drained,
     withoutDrainSupport: matters ? withoutDrainSupport : undefined,
     leaving: drain.leaving || undefined,
@@ -78,13 +80,13 @@ function nodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet
 }
 
 /** Rebuilds the view, and queues the Services that its changes affect. */
-export function renewView(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function refreshClusterView(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const before = state.view
   const view = buildView(state)
   if (isDeepStrictEqual(before, view)) return
   state.view = view
   logElection(before?.election, view?.election, context)
-  if (before === undefined || view === undefined) return decideAll(state, context)
+  if (before === undefined || view === undefined) return decideAllServices(state, context)
   // Evaluate even if no Service is affected, because `spread` and the headers of the desired states may have changed.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
@@ -106,7 +108,7 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
     if (
       decided === undefined ||
       requested !== undefined ||
-      isAffected(change, decided, inputOf(facts, key, record, view))
+      isAffected(change, decided, buildDecisionInput(facts, key, record, view))
     )
       queue(state, key)
   }
@@ -126,13 +128,13 @@ function logElection(
 }
 
 /** Queues all Services for a new decision. */
-export function decideAll(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function decideAllServices(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   state.pending.isDirty = true
   if (scheduleEvaluation(state, context)) queueAll(state)
 }
 
 /** Queues a Service whose own facts changed. */
-export function decideOne(state: AnnouncerState, key: ServiceKey, context: Context<AnnouncerMessage>): void {
+export function decideOneService(state: AnnouncerState, key: ServiceKey, context: Context<AnnouncerMessage>): void {
   const record = state.facts.records.get(key)
   if (record === undefined || !scheduleEvaluation(state, context)) return
   queue(state, key)
@@ -160,7 +162,7 @@ function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: C
 }
 
 /** Requests a decision for each queued Service. Returns false if no request was sent. */
-export function evaluateDue(state: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
+export function evaluateQueuedServices(state: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
   const { pending } = state
   pending.isEvaluating = false
   renewSharing(state)
@@ -177,13 +179,13 @@ function renewSharing(state: AnnouncerState): void {
   const addressesOf = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
   const servicesOn = (ip: Ip) => facts.byAddress.get(ip).filter((key) => addressesOf(key).includes(ip))
   for (const ip of takeAll(pending.sharing)) {
-    const group = [...servicesSharing([ip], servicesOn, addressesOf)].flatMap((key) => {
+    const group = [...findSharingServices([ip], servicesOn, addressesOf)].flatMap((key) => {
       const record = facts.records.get(key)
       return record?.service === undefined
         ? []
         : [{ key, record, service: record.service, endpoints: facts.endpoints.get(key) }]
     })
-    const shared = sharedAddressOf(group, view)
+    const shared = buildSharedAddress(group, view)
     for (const { key, record } of group) {
       if (!isDeepStrictEqual(record.shared, shared)) queue(state, key)
       record.shared = shared
@@ -211,7 +213,7 @@ function evaluate(
   const record = facts.records.get(key)
   if (record === undefined || record.starts === 0 || !facts.synced || view === undefined) return false
   pending.deciding.begin(key)
-  record.requested = inputOf(facts, key, record, view)
+  record.requested = buildDecisionInput(facts, key, record, view)
   context.send(record.actor, { kind: "evaluate", on: record.requested, announcement: record.decided?.announcement })
   return true
 }
@@ -238,8 +240,11 @@ export function onServiceChanged(
     pending.undecided.add(key)
   }
   for (const ip of record.ips) pending.sharing.add(ip)
-  updateRecord(facts, key, record, { service, ips: service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? [] })
-  decideOne(state, key, context)
+  updateServiceRecord(facts, key, record, {
+    service,
+    ips: service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? [],
+  })
+  decideOneService(state, key, context)
 }
 
 /** After this many starts without a decision, a Service no longer blocks publishing. */
@@ -251,7 +256,7 @@ export function onServiceStarted(state: AnnouncerState, key: ServiceKey, context
   if (record === undefined) return false
   record.starts++
   // Queue the Service instead of deciding it now, because the policy `spread` has to place its address first.
-  decideOne(state, key, context)
+  decideOneService(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }
 
@@ -271,7 +276,7 @@ export function onDecided(
   for (const one of [record.decided, outcome]) {
     for (const ip of one?.ips ?? []) pending.addresses.add(ip)
     if (announcement !== record.decided?.announcement)
-      for (const prefix of prefixesOf(one)) pending.prefixes.add(prefix)
+      for (const prefix of listAdvertisedPrefixes(one)) pending.prefixes.add(prefix)
   }
   pending.reports.add(key)
   pending.isDirty = true
@@ -282,7 +287,7 @@ export function onDecided(
     const changed = { atMs, service: key, before, after: announcement, verdict, inputs }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
-  updateRecord(facts, key, record, { decided: outcome })
+  updateServiceRecord(facts, key, record, { decided: outcome })
   pending.undecided.delete(key)
   const { loadBalancerClass } = config
   if (
@@ -290,7 +295,7 @@ export function onDecided(
     !isManagedService(inputs.service, loadBalancerClass) &&
     !isManagedService(record.service, loadBalancerClass)
   ) {
-    updateRecord(facts, key, record, { ips: [], decided: undefined })
+    updateServiceRecord(facts, key, record, { ips: [], decided: undefined })
     records.delete(key)
     pending.deciding.drop(key)
     context.stop(record.actor)

@@ -8,8 +8,8 @@ import type { ApiMessage } from "../api.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasLoadBalancerClass } from "../../decisions/announcement/service.ts"
 import type { Announcement } from "../../decisions/announcement/transition.ts"
-import type { DecisionInput, DecisionRequest, ServiceOutcome } from "./service.ts"
-import type { YoungEndpoints } from "./young-endpoints.ts"
+import type { DecisionInput, DecisionRequest, AnnouncementOutcome } from "./service.ts"
+import type { StabilizingEndpoints } from "./young-endpoints.ts"
 
 /** The newest facts from the API server, and the newest decision for each Service. */
 export interface AnnouncerFacts {
@@ -22,7 +22,7 @@ export interface AnnouncerFacts {
   /** The endpoints that elections use, by Service. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
-  readonly young: Map<ServiceKey, YoungEndpoints>
+  readonly young: Map<ServiceKey, StabilizingEndpoints>
   /**
    * The Services whose endpoints the current API actor has sent. All other endpoints are removed after its initial
    * list.
@@ -46,7 +46,7 @@ export interface ServiceRecord {
   /** How often the Service's actor has started. */
   starts: number
   /** The newest decision; kept while the actor restarts. */
-  decided: ServiceOutcome | undefined
+  decided: AnnouncementOutcome | undefined
   /** The facts of the newest decision that was requested and has not arrived. */
   requested: DecisionInput | undefined
   /** The valid addresses in the Service's status. */
@@ -54,7 +54,7 @@ export interface ServiceRecord {
   shared: SharedAddress | undefined
 }
 
-export const initialFacts = (): AnnouncerFacts => ({
+export const initialAnnouncerFacts = (): AnnouncerFacts => ({
   records: new Map(),
   byAddress: new NameIndex(),
   byPrefix: new NameIndex(),
@@ -92,7 +92,7 @@ export function withNode(facts: AnnouncerFacts, name: string, node: NodeFacts | 
 }
 
 /** Marks the facts as synced, and removes the Nodes and endpoints that the initial list did not contain. */
-export function pruneUnlisted(facts: AnnouncerFacts, received: ApiMessage & { kind: "synced" }): AnnouncerFacts {
+export function pruneDeletedObjects(facts: AnnouncerFacts, received: ApiMessage & { kind: "synced" }): AnnouncerFacts {
   const { endpoints, young, listedEndpoints } = facts
   for (const known of [endpoints, young])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
@@ -101,25 +101,25 @@ export function pruneUnlisted(facts: AnnouncerFacts, received: ApiMessage & { ki
 }
 
 /** Changes a record and keeps the indexes up to date. */
-export function updateRecord(
+export function updateServiceRecord(
   { byAddress, byPrefix }: AnnouncerFacts,
   key: ServiceKey,
   record: ServiceRecord,
   change: Partial<Pick<ServiceRecord, "service" | "ips" | "decided">>,
 ): void {
   const addresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
-  const [oldAddresses, oldPrefixes] = [addresses(), prefixesOf(record.decided)]
+  const [oldAddresses, oldPrefixes] = [addresses(), listAdvertisedPrefixes(record.decided)]
   Object.assign(record, change)
   byAddress.update(key, oldAddresses, addresses())
-  byPrefix.update(key, oldPrefixes, prefixesOf(record.decided))
+  byPrefix.update(key, oldPrefixes, listAdvertisedPrefixes(record.decided))
 }
 
 /** Returns the prefixes that a decision advertises by BGP. */
-export const prefixesOf = (outcome: ServiceOutcome | undefined): readonly string[] =>
+export const listAdvertisedPrefixes = (outcome: AnnouncementOutcome | undefined): readonly string[] =>
   outcome?.announcement?.bgp?.routes.map(({ prefix }) => prefix) ?? []
 
 /** Returns the facts that a Service is decided from. */
-export const inputOf = (
+export const buildDecisionInput = (
   { endpoints }: AnnouncerFacts,
   key: ServiceKey,
   { service, shared }: ServiceRecord,
@@ -134,7 +134,7 @@ export const inputOf = (
 export type Announcements = Iterable<readonly [ServiceKey, Announcement]>
 
 /** Yields the Services that this node announces, in key order. Does no work until it is iterated. */
-export function* announcementsOf(records: ServiceRecords): Announcements {
+export function* collectAnnouncements(records: ServiceRecords): Announcements {
   const announcements: [ServiceKey, Announcement][] = []
   for (const [key, { decided }] of records) {
     if (decided?.announcement !== undefined) announcements.push([key, decided.announcement])

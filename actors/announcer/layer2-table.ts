@@ -3,12 +3,12 @@ import type { Member } from "../../cluster/messages.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { unionOfInterfaces } from "../../decisions/announcement/interfaces.ts"
+import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { DesiredState } from "../../supervision/desired-state.ts"
-import { mergeReports } from "../layer2/counts.ts"
+import { mergeFrameReports } from "../layer2/counts.ts"
 import type { Layer2Address, Layer2Event, Layer2Header, Layer2Report } from "../layer2/messages.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import { type KnownMembers, livenessOf, memberStateOf } from "./members.ts"
+import { type KnownMembers, decideLiveness, toSegmentMemberState } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The desired state of the layer 2 thread, and its last report. */
@@ -39,11 +39,11 @@ const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
 /** Stores a report, and drops the expired take-overs and yields. */
-export function withReport(layer2: Layer2Publication, report: Layer2Report, nowMs: number): Layer2Publication {
+export function withLayer2Report(layer2: Layer2Publication, report: Layer2Report, nowMs: number): Layer2Publication {
   const recent = (noted: ReadonlyMap<Ip, number>) => new Map([...noted].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
-    report: mergeReports(layer2.report, report),
+    report: mergeFrameReports(layer2.report, report),
     taken: recent(layer2.taken),
     yielded: recent(layer2.yielded),
   }
@@ -73,12 +73,12 @@ export function findOwnershipChanges({ report, taken, yielded }: Layer2Publicati
 }
 
 /** The inputs of a table entry, besides the previous entry. */
-export interface TableFacts {
+export interface Layer2TableFacts {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly facts: Pick<AnnouncerFacts, "records" | "byAddress">
   /** Addresses that this node leads but yields, because the witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
-  /** The result of `listTakenAddresses`. */
+  /** The result of `listTakenOverAddresses`. */
   readonly taken: ReadonlySet<Ip>
   /** Addresses whose hand-over has not ended. */
   readonly handingOver: ReadonlyMap<string, unknown>
@@ -91,7 +91,7 @@ export interface TableFacts {
 export function buildTableEntry(
   ip: Ip,
   before: Layer2Address | undefined,
-  { config, facts, yieldedToWitness, taken, handingOver }: TableFacts,
+  { config, facts, yieldedToWitness, taken, handingOver }: Layer2TableFacts,
 ): Layer2Address | undefined {
   const outcomes = facts.byAddress
     .get(ip)
@@ -105,7 +105,7 @@ export function buildTableEntry(
   if (announced.length > 0 && !yieldedToWitness.has(ip)) {
     return omitUndefined({
       role: "own",
-      interfaces: unionOfInterfaces(announced),
+      interfaces: mergeInterfaces(announced),
       ahead,
       aheadWithStaleGossip: failoverRank?.aheadWithStaleGossip,
     })
@@ -145,22 +145,22 @@ export function buildTableHeader(
   return {
     livenessConfig: omitUndefined({
       self,
-      liveness: livenessOf(config, { byName }) === "on",
+      liveness: decideLiveness(config, { byName }) === "on",
       conflictPolicy: livenessConfig.conflictPolicy,
       members: [...byName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
-      watchesNodesOn: covering.length > 0 ? unionOfInterfaces(covering) : undefined,
+      watchesNodesOn: covering.length > 0 ? mergeInterfaces(covering) : undefined,
       gossip,
     }),
   }
 }
 
 /** Returns the addresses that this node took over from failed nodes. */
-export const listTakenAddresses = ({ taken, report }: Layer2Publication): ReadonlySet<Ip> =>
+export const listTakenOverAddresses = ({ taken, report }: Layer2Publication): ReadonlySet<Ip> =>
   new Set([...taken.keys(), ...(report?.liveness?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 
 function toLivenessMember(member: Member): WireMember[] {
   const address = parseIp(member.address)
   if (address === undefined) return []
   const { name, port, nodeMeta } = member
-  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: memberStateOf(member) }]
+  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: toSegmentMemberState(member) }]
 }

@@ -90,7 +90,7 @@ const syncIntervalMs = 5_000
  * periodic push/pull takes 30 seconds or more. `syncWith` names the member for an immediate push/pull. It is undefined
  * for other events, and after a recent request.
  */
-export function withContested(
+export function withContestedAddresses(
   members: KnownMembers,
   { event }: Layer2Event,
   nowMs: number,
@@ -104,14 +104,14 @@ export function withContested(
 }
 
 /** Maps a gossip state to alive, left or dead. A suspect counts as alive. */
-export const memberStateOf = (member: Member | undefined): WireMember["state"] =>
+export const toSegmentMemberState = (member: Member | undefined): WireMember["state"] =>
   member?.state === "left" ? "left" : member?.state === "alive" || member?.state === "suspect" ? "alive" : "dead"
 
 /** Returns the down links of all live members by name, or undefined if there are none. */
-export function downLinksIn({ byName }: KnownMembers): ReadonlyMap<string, DownLinks> | undefined {
+export function collectDownLinks({ byName }: KnownMembers): ReadonlyMap<string, DownLinks> | undefined {
   const found = new Map<string, DownLinks>()
   for (const [name, member] of byName)
-    if (member.nodeMeta?.downLinks !== undefined && memberStateOf(member) === "alive")
+    if (member.nodeMeta?.downLinks !== undefined && toSegmentMemberState(member) === "alive")
       found.set(name, member.nodeMeta.downLinks)
   return found.size === 0 ? undefined : found
 }
@@ -120,7 +120,7 @@ export function downLinksIn({ byName }: KnownMembers): ReadonlyMap<string, DownL
  * Returns whether fast fail-over is on, or the reason why it is off. All live speakers must support it, or one would
  * keep answering after a take-over. Returns undefined if it is not configured.
  */
-export function livenessOf(
+export function decideLiveness(
   config: Pick<AnnouncerConfig, "livenessConfig" | "gossip">,
   { byName }: Pick<KnownMembers, "byName">,
 ): "on" | { readonly off: string } | undefined {
@@ -129,7 +129,7 @@ export function livenessOf(
   if (!config.livenessConfig.liveness) return { off: "disabled on this speaker" }
   if (byName.size === 0) return { off: "gossip is starting" }
   const takesPart = ({ nodeMeta }: Member) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
-  const other = byName.values().find((member) => memberStateOf(member) === "alive" && !takesPart(member))
+  const other = byName.values().find((member) => toSegmentMemberState(member) === "alive" && !takesPart(member))
   return other === undefined ? "on" : { off: `${other.name} does not send heartbeats` }
 }
 
@@ -183,7 +183,7 @@ function membersFromPods(
 /** Returns a member's metadata. A restarted or dead member keeps its previous subnets and claims. */
 function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta | undefined {
   const { nodeMeta } = member
-  if (nodeMeta === undefined) return memberStateOf(member) === "alive" ? undefined : before
+  if (nodeMeta === undefined) return toSegmentMemberState(member) === "alive" ? undefined : before
   const subnets = nodeMeta.subnets ?? before?.subnets
   const claims = nodeMeta.claims ?? before?.claims
   return { ...nodeMeta, ...(subnets !== undefined && { subnets }), ...(claims !== undefined && { claims }) }

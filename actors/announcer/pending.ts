@@ -21,7 +21,7 @@ export interface PendingWork {
   readonly undecided: Set<ServiceKey>
   /** True if an input of the desired states changed since the last flush. */
   isDirty: boolean
-  /** True while a `flush` message is in the mailbox. */
+  /** True while a `flushPublications` message is in the mailbox. */
   flushing: boolean
   /** The deadline for the next update to `../reports`. Undefined if none is due. */
   reportDeadlineMs: number | undefined

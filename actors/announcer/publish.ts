@@ -7,7 +7,7 @@ import type { PrefixRoutes } from "../session/messages.ts"
 import { allowsHandOver, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { recordHandOverStart, planShutdown } from "./drain.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import { buildTableEntry, buildTableHeader, listTakenAddresses } from "./layer2-table.ts"
+import { buildTableEntry, buildTableHeader, listTakenOverAddresses } from "./layer2-table.ts"
 import { restartMembership } from "./members.ts"
 import type { PendingWork } from "./pending.ts"
 import { listReportedServices, collectNetworkState } from "./report.ts"
@@ -24,7 +24,7 @@ export function scheduleFlush({ pending }: AnnouncerState, context: Context<Anno
 }
 
 /** Publishes the addresses and prefixes that changed since the last flush. */
-export function flush(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function flushPublications(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { pending, facts, view } = state
   pending.flushing = false
   if (pending.undecided.size > 0 || !facts.synced || view === undefined) return
@@ -48,7 +48,7 @@ const reportWithinMs = 200
 const reportAtLatestMs = 2_000
 
 /** Returns the inputs of the desired states besides the decisions. A change of any of them causes a flush. */
-export const publishInputsOf = ({ view, members, witness, configuration }: AnnouncerState) => ({
+export const getPublishInputs = ({ view, members, witness, configuration }: AnnouncerState) => ({
   view,
   byName: members.byName,
   yieldedToWitness: witness.yielded,
@@ -69,7 +69,7 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
     config,
     facts,
     yieldedToWitness: witness.yielded,
-    taken: listTakenAddresses(layer2),
+    taken: listTakenOverAddresses(layer2),
     handingOver: drain.handingOver,
   }
   for (const ip of takeAll(pending.addresses)) {
@@ -115,10 +115,10 @@ function routesFor(prefix: string, { byPrefix, records }: AnnouncerFacts): Prefi
 }
 
 /** The desired states that the announcer owns. */
-export const topics = ["table", "routes", "services"] as const
+export const publishTopics = ["table", "routes", "services"] as const
 
 /** Sends the full state or the version of a topic to its recipients. */
-export function resend(
+export function resendDesiredState(
   state: AnnouncerState,
   topic: string,
   operation: "fullUpdate" | "versionCheck",
@@ -186,7 +186,7 @@ export function publishNetworkState(state: AnnouncerState, context: Context<Anno
 
 /** Publishes a drain once all Services reflect it: first to the layer 2 thread, then to gossip. */
 export function publishDrain(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
-  flush(state, context)
+  flushPublications(state, context)
   const { drain, facts, layer2 } = state
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.drained, replyTo: undefined }
   if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdown(facts.records, layer2))
@@ -207,7 +207,9 @@ export function resendTable(state: AnnouncerState, context: Context<AnnouncerMes
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, waits: update === undefined }
   // Gossip may not know yet that the leaders of these addresses have failed.
-  const taken = new Set([...listTakenAddresses(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"))
+  const taken = new Set(
+    [...listTakenOverAddresses(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
+  )
   if (update !== undefined)
     context.send(state.config.layer2, { kind: "table", update, ...(taken.size > 0 && { taken }) })
 }

@@ -2,7 +2,7 @@ import type { Member } from "../../cluster/messages.ts"
 import type { Endpoint, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import type { ServiceOutcome } from "./service.ts"
+import type { AnnouncementOutcome } from "./service.ts"
 
 /** This speaker's facts about one Service, for `troupe diagnose`. */
 export interface ServiceDetails {
@@ -38,7 +38,7 @@ export function collectServiceDetails(
 function toProbedService(
   { ingress, ports }: ServiceFacts,
   endpoints: readonly Endpoint[],
-  decided: ServiceOutcome | undefined,
+  decided: AnnouncementOutcome | undefined,
 ): ProbedService {
   const { leader, ips = [] } = decided ?? {}
   return omitUndefined({

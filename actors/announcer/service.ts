@@ -7,7 +7,7 @@ import { findVerdictWarnings } from "./warnings.ts"
 import { findSuccessor } from "../../decisions/announcement/layer2.ts"
 import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import { type ElectionInput, type Shortlist, shortlistFor } from "../../decisions/announcement/shortlist.ts"
+import { type ElectionInput, type Shortlist, buildShortlist } from "../../decisions/announcement/shortlist.ts"
 import { type FailoverRank, computeFailoverRank } from "../../decisions/announcement/failover-rank.ts"
 import { type Announcement, applyDecision, type AnnouncementStep } from "../../decisions/announcement/transition.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
@@ -27,13 +27,13 @@ export type DecisionInput = ElectionInput
 export interface DecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
-  readonly outcome: ServiceOutcome
+  readonly outcome: AnnouncementOutcome
   readonly verdict: ServiceVerdict
   readonly on: DecisionInput
 }
 
 /** The part of a decision that the announcer keeps. Reasons are recomputed on request. */
-export interface ServiceOutcome {
+export interface AnnouncementOutcome {
   /** Empty if the Service has no valid address in a pool. */
   readonly ips: readonly Ip[]
   /** Those of `ips` that layer 2 applies to. They differ only for a Service with two pools. */
@@ -71,7 +71,7 @@ export const announcedServiceActor: Actor<ServiceConfig, ServiceState, DecisionR
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
     const { on } = message
-    const shortlist = shortlistFor(on)
+    const shortlist = buildShortlist(on)
     const verdict = decideService(on.service, on.endpoints, on.view, { shared: on.shared, shortlist })
     const before = last === undefined ? message.announcement : last.announcement
     const { after, steps } = applyDecision(before, verdict.decision)
@@ -102,7 +102,7 @@ function outcomeOf(
   announcement: Announcement | undefined,
   shortlist: Shortlist | undefined,
   { service, endpoints, view, shared }: DecisionInput,
-): ServiceOutcome {
+): AnnouncementOutcome {
   const considered = decision.kind === "considered" ? decision : undefined
   const { ips = [], layer2Ips = ips, layer2 } = considered ?? {}
   const advertisements =

@@ -8,7 +8,7 @@ import { type SpeakerConfiguration, initialConfiguration } from "./configuration
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type DrainState, initialDrainState } from "./drain.ts"
 import { initialSpreadState, type SpreadState } from "./election-facts.ts"
-import { type AnnouncerFacts, initialFacts } from "./facts.ts"
+import { type AnnouncerFacts, initialAnnouncerFacts } from "./facts.ts"
 import { type Layer2Publication, initialLayer2Publication } from "./layer2-table.ts"
 import { type KnownMembers, initialMembers } from "./members.ts"
 import { initialPendingWork, type PendingWork } from "./pending.ts"
@@ -48,7 +48,7 @@ export function initialAnnouncerState(
   const nowMs = () => clock.monotonicMs()
   return {
     config,
-    facts: initialFacts(),
+    facts: initialAnnouncerFacts(),
     configuration: initialConfiguration(nowMs),
     members: initialMembers,
     layer2: initialLayer2Publication(new DesiredState(self, "table")),

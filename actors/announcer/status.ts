@@ -9,11 +9,11 @@ import { decideService, describeServiceReason, type ServiceVerdict } from "../..
 import {
   type Announcement,
   type AnnouncementProtocol,
-  announcedAddresses,
+  listAnnouncedAddresses,
 } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
 import { describeJoinBlocker } from "./joining.ts"
-import { livenessOf } from "./members.ts"
+import { decideLiveness } from "./members.ts"
 import type {
   LivenessStatus,
   PoliciesStatus,
@@ -23,7 +23,7 @@ import type {
   StatusQuery,
   WitnessStatus,
 } from "./messages.ts"
-import { announcementsOf } from "./facts.ts"
+import { collectAnnouncements } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
 
 /** Builds the speaker's status, with one page of the Services that `query` selects. */
@@ -89,7 +89,7 @@ const ownIneligibleReason = ({ view, config }: AnnouncerState): IneligibleReason
   view && findIneligibleReason(view, config.nodeName)
 
 function livenessStatus({ config, members, layer2 }: AnnouncerState): LivenessStatus | undefined {
-  const liveness = livenessOf(config, members)
+  const liveness = decideLiveness(config, members)
   if (liveness === undefined) return undefined
   const livenessReport = layer2.report?.liveness
   return liveness === "on"
@@ -166,9 +166,9 @@ const withheldBy = (decision: BgpDecision | Layer2Decision): WithdrawalReason | 
 export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): SpeakerMetrics {
   const announced: { service: ServiceKey; protocol: AnnouncementProtocol; ip: string }[] = []
   const { config, facts, configuration, drain, layer2 } = state
-  for (const [service, announcement] of announcementsOf(facts.records)) {
+  for (const [service, announcement] of collectAnnouncements(facts.records)) {
     for (const protocol of ["bgp", "layer2"] as const) {
-      for (const ip of announcedAddresses(announcement, protocol) ?? []) announced.push({ service, protocol, ip })
+      for (const ip of listAnnouncedAddresses(announcement, protocol) ?? []) announced.push({ service, protocol, ip })
     }
   }
   const {

@@ -1,7 +1,7 @@
-import { addressTag, type MetaClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashAddress, type MetaClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { relevantDownLinks } from "../../decisions/announcement/down-links.ts"
+import { selectRelevantDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import type { ServiceRecords } from "./facts.ts"
@@ -49,7 +49,7 @@ const maxEpoch = 65_535
  * Computes this node's claims. A new claim gets a higher epoch than any known claim, so after a partition the node that
  * took the address over wins.
  */
-export function nextClaims(
+export function advanceClaims(
   before: Pick<ClaimState, "claims" | "sinceMs">,
   held: ReadonlyMap<Ip, HeldAddress>,
   othersEpoch: (address: number) => number | undefined,
@@ -62,7 +62,7 @@ export function nextClaims(
   for (const [ip, { isDefaultLeader, isTakenOver: taken }] of held) {
     const since = before.sinceMs.get(ip) ?? nowMs
     sinceMs.set(ip, since)
-    const address = addressTag(ip)
+    const address = hashAddress(ip)
     const epoch = claimed.get(address)
     if (epoch === undefined && !taken && nowMs < since + claimAfterMs) {
       dueMs = Math.min(dueMs, since + claimAfterMs)
@@ -85,7 +85,7 @@ export function nextClaims(
 }
 
 /** Take-overs within this time are claimed in one update. */
-export const claimTakenAfterMs = 10
+export const takeoverClaimDelayMs = 10
 
 /** The inputs of this node's claims. */
 export interface ClaimFacts {
@@ -111,7 +111,7 @@ export function computeClaims(before: ClaimState | undefined, facts: ClaimFacts,
   }
   const claims = ownClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
-  return nextClaims({ claims, sinceMs }, findHeldAddresses(facts, nowMs), (address) => epochs.get(address), nowMs)
+  return advanceClaims({ claims, sinceMs }, findHeldAddresses(facts, nowMs), (address) => epochs.get(address), nowMs)
 }
 
 /** Returns this node's claims. After a restart of the announcer, they are read back from gossip. */
@@ -160,7 +160,7 @@ export function buildOwnNodeMeta(
     version: nodeMetaVersion,
     macs: report.macs,
     subnets: report.subnets,
-    downLinks: view && report.down && relevantDownLinks(report.down, view),
+    downLinks: view && report.down && selectRelevantDownLinks(report.down, view),
     claims: ownClaims(claiming, config.nodeName, members),
     drained: drained || undefined,
     isLivenessOff: !config.livenessConfig.liveness || undefined,

@@ -25,7 +25,7 @@ export const initialWitnessExchange: WitnessExchange = {
  * Recomputes the yielded addresses. An unchanged set keeps its identity. `dueMs` is the time of the next check, or
  * infinity.
  */
-export function withYielded(
+export function withWitnessYields(
   witness: WitnessExchange,
   by: { readonly self: string; readonly onSplit: SplitBrainAction; readonly members: ReadonlyMap<string, Member> },
   nowMs: number,
@@ -54,7 +54,7 @@ export function withYielded(
 }
 
 /** Logs the addresses that this node starts or stops yielding. */
-export function logYielded(before: WitnessExchange, { yielded, report }: WitnessExchange, log: Log): void {
+export function logWitnessYields(before: WitnessExchange, { yielded, report }: WitnessExchange, log: Log): void {
   for (const ip of yielded.difference(before.yielded)) {
     const { node, epoch } = report?.conflicts.find((conflict) => conflict.ip === ip) ?? {}
     log.warn("yielding the address to a node with a newer claim", { event: "leftByWitness", ip, node, epoch })

@@ -1,5 +1,5 @@
 import type { EndpointFacts } from "../../config/facts.ts"
-import { isEndpointReady, endpointNodes, servingEndpoints } from "../../decisions/announcement/endpoints.ts"
+import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /*
  * kube-proxy learns of an endpoint at the same time as the speakers, and needs up to a second to install its rules, or more on a
@@ -12,7 +12,7 @@ const delayMs = 3_000
 const shortDelayMs = 1_000
 
 /** The endpoints of a Service, some of which are too new to be used in elections. */
-export interface YoungEndpoints {
+export interface StabilizingEndpoints {
   readonly all: EndpointFacts
   /** When each waiting node got its first endpoint, on the monotonic clock. */
   readonly sinceMs: ReadonlyMap<string, number>
@@ -21,17 +21,17 @@ export interface YoungEndpoints {
 }
 
 /** Splits `all` into the endpoints that elections use now and those that are delayed. `young` is absent if none is delayed. */
-export function countEndpoints(
+export function selectStableEndpoints(
   all: EndpointFacts,
-  before: { readonly counted: EndpointFacts | undefined; readonly young: YoungEndpoints | undefined },
+  before: { readonly counted: EndpointFacts | undefined; readonly young: StabilizingEndpoints | undefined },
   nowMs: number,
-): { readonly counted: EndpointFacts; readonly young?: YoungEndpoints } {
-  const known = endpointNodes(servingEndpoints(before.counted))
-  const established = servingEndpoints(all).filter(({ nodeName = "" }) => known.has(nodeName))
+): { readonly counted: EndpointFacts; readonly young?: StabilizingEndpoints } {
+  const known = listEndpointNodes(listServingEndpoints(before.counted))
+  const established = listServingEndpoints(all).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: all }
   const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
   const sinceMs = new Map(
-    [...endpointNodes(servingEndpoints(all)).difference(known)]
+    [...listEndpointNodes(listServingEndpoints(all)).difference(known)]
       .map((node) => [node, before.young?.sinceMs.get(node) ?? nowMs] as const)
       .filter(([, atMs]) => nowMs < atMs + waitMs),
   )

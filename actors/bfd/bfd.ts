@@ -2,11 +2,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
-import { syncReceiver, controlSocketOf } from "./sync-receiver.ts"
+import { syncReceiver, getControlSocketSpec } from "./sync-receiver.ts"
 import { zeroBfdCounters, sumCounters } from "./counters.ts"
 import { selectHopMode } from "./hops.ts"
 import {
-  bfdKey,
+  toBfdSessionKey,
   type BfdCommand,
   type BfdCounters,
   type BfdReport,
@@ -142,7 +142,7 @@ function readLinks(receiver: BfdReceiver, { environment, log }: Self): readonly 
 }
 
 function setSessions(state: BfdState, desired: readonly DesiredBfdSession[], context: Self): BfdState {
-  const byKey = new Map(desired.map((session) => [bfdKey(session), session]))
+  const byKey = new Map(desired.map((session) => [toBfdSessionKey(session), session]))
   context.environment.realTime?.(byKey.size > 0)
   let next: BfdState = { ...state, refused: 0 }
   for (const key of state.sessions.keys()) if (!byKey.has(key)) next = close(next, key, context)
@@ -322,7 +322,7 @@ function publish(state: BfdState, context: Self): BfdState {
 function reportOf({ sessions, receiver, refused }: BfdState): BfdReport {
   const reports: BfdSessionReport[] = []
   for (const { report, closing, desired } of sessions.values()) {
-    const socketError = report.state === "down" ? receiver.error(controlSocketOf(desired)) : undefined
+    const socketError = report.state === "down" ? receiver.error(getControlSocketSpec(desired)) : undefined
     if (!closing) reports.push(socketError === undefined ? report : { ...report, diagnostic: socketError })
   }
   return { kind: "bfd-report", sessions: reports, dropped: { ...receiver.dropped }, refused }

@@ -1,4 +1,4 @@
-import type { DecodeError, Packet } from "../../protocols/bfd/packet.ts"
+import type { BfdDecodeError, BfdPacket } from "../../protocols/bfd/packet.ts"
 import type { DatagramMetadata } from "../../supervision/environment.ts"
 
 /** The fields by which a packet is matched to a session. */
@@ -18,14 +18,14 @@ export interface DemuxTable<Owner> {
   readonly byPeer: ReadonlyMap<string, readonly DemuxEntry<Owner>[]>
 }
 
-export type BfdDropReason = DecodeError["kind"] | "ttl" | "no-session"
+export type BfdDropReason = BfdDecodeError["kind"] | "ttl" | "no-session"
 
 export const buildDemuxTable = <Owner>(targets: readonly DemuxEntry<Owner>[]): DemuxTable<Owner> => ({
   byDiscriminator: new Map(targets.map((target) => [target.discriminator, target])),
   byPeer: Map.groupBy(targets, ({ peer }) => peer),
 })
 
-export interface PacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> {
+export interface BfdPacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> {
   readonly from: string
   /** The name of the receiving interface, or undefined if it is not known. */
   readonly interface: string | undefined
@@ -41,8 +41,8 @@ export interface PacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> {
  */
 export function demultiplex<Owner>(
   directory: DemuxTable<Owner>,
-  packet: Packet,
-  envelope: PacketInfo,
+  packet: BfdPacket,
+  envelope: BfdPacketInfo,
 ): DemuxEntry<Owner> | BfdDropReason {
   if (!envelope.multihop && envelope.ttl !== 255) return "ttl"
   // RFC 5880 §6.8.6 discards a packet with an unknown discriminator. But after AdminDown, FRR keeps sending Down with the old
@@ -57,12 +57,12 @@ export function demultiplex<Owner>(
 }
 
 /** Returns why an Echo packet addressed to this node is dropped, or undefined if it comes from a single-hop peer. */
-export function checkEcho(directory: DemuxTable<unknown>, envelope: PacketInfo): BfdDropReason | undefined {
+export function checkEcho(directory: DemuxTable<unknown>, envelope: BfdPacketInfo): BfdDropReason | undefined {
   if (envelope.ttl !== 255) return "ttl"
   return findByAddress(directory, envelope) === undefined ? "no-session" : undefined
 }
 
-function findByAddress<Owner>({ byPeer }: DemuxTable<Owner>, envelope: PacketInfo): DemuxEntry<Owner> | undefined {
+function findByAddress<Owner>({ byPeer }: DemuxTable<Owner>, envelope: BfdPacketInfo): DemuxEntry<Owner> | undefined {
   const fitting = (byPeer.get(envelope.from) ?? []).filter(
     (target) =>
       target.multihop === envelope.multihop &&
@@ -75,5 +75,5 @@ function findByAddress<Owner>({ byPeer }: DemuxTable<Owner>, envelope: PacketInf
   return fitting.toSorted((a, b) => precision(b) - precision(a))[0]
 }
 
-const matchesInterface = (target: DemuxEntry<unknown>, envelope: PacketInfo): boolean =>
+const matchesInterface = (target: DemuxEntry<unknown>, envelope: BfdPacketInfo): boolean =>
   target.vrf === envelope.vrf && (target.interface === undefined || target.interface === envelope.interface)

@@ -1,5 +1,5 @@
 import { encodeEcho, decodeBfdFrame } from "../../protocols/bfd/echo.ts"
-import { familyOf, type Ip } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { PacketSocket, Environment } from "../../supervision/environment.ts"
 
@@ -31,7 +31,7 @@ export class EchoLink {
     place: EchoBinding,
     returned: (sequence: number) => void,
   ): Result<EchoLink, string> {
-    if (familyOf(place.own) !== "ipv4") return err("echo mode is for IPv4 only")
+    if (getIpFamily(place.own) !== "ipv4") return err("echo mode is for IPv4 only")
     const links = environment.packets.interfaces()
     if (!links.ok) return err(links.error.message)
     const link = links.value.find(({ index }) => index === place.interfaceIndex)

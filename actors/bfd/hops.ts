@@ -1,5 +1,5 @@
 import { parseIp } from "../../protocols/ip.ts"
-import { prefixAround, prefixContains } from "../../protocols/prefix.ts"
+import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { DesiredBfdSession } from "./messages.ts"
 
@@ -22,7 +22,7 @@ function isOnLink(links: readonly Pick<NetworkInterface, "addresses">[], peer: s
   return links.some(({ addresses }) =>
     addresses.some(({ address, prefixLength }) => {
       const own = parseIp(address)
-      return own !== undefined && prefixContains(prefixAround(own, prefixLength), ip)
+      return own !== undefined && prefixContains(toEnclosingPrefix(own, prefixLength), ip)
     }),
   )
 }

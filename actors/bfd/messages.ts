@@ -46,7 +46,14 @@ export interface BfdProfile {
 }
 
 /** Returns the key that identifies a session in reports. */
-export function bfdKey({ peer, local, interface: device, vrf, multihop, multihopOffLink }: BfdSessionId): string {
+export function toBfdSessionKey({
+  peer,
+  local,
+  interface: device,
+  vrf,
+  multihop,
+  multihopOffLink,
+}: BfdSessionId): string {
   const zone = device === undefined ? "" : `%${device}`
   const from = local === undefined ? "" : ` from ${canonical(local)}`
   const within = vrf === undefined ? "" : ` vrf ${vrf}`

@@ -1,5 +1,5 @@
-import { port } from "../../protocols/bfd/iana.ts"
-import { decode, type Packet } from "../../protocols/bfd/packet.ts"
+import { bfdPorts } from "../../protocols/bfd/iana.ts"
+import { decode, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family } from "../../protocols/ip.ts"
 import type { Log } from "../../supervision/actor.ts"
@@ -23,7 +23,7 @@ import {
 /** A received Control packet, as delivered to its session actor. */
 export interface ReceivedControlPacket {
   readonly kind: "packet"
-  readonly packet: Packet
+  readonly packet: BfdPacket
   /** The destination address of the packet. `interfaceIndex` is the interface that received it. */
   readonly to: string
   readonly interfaceIndex: number
@@ -101,7 +101,7 @@ export class BfdReceiver {
     const { family, multihop, vrf, isEcho } = which
     const at: DatagramBinding = omitUndefined({
       address: family === "ipv4" ? "0.0.0.0" : "::",
-      port: isEcho ? port.echo : multihop ? port.multihop : port.singleHop,
+      port: isEcho ? bfdPorts.echo : multihop ? bfdPorts.multihop : bfdPorts.singleHop,
       // A looped Echo packet has crossed one hop. This also keeps two reflectors from bouncing it between them.
       ttl: isEcho ? 254 : 255,
       interface: vrf,

@@ -1,11 +1,11 @@
-import { describeDiagnostic, diagnostic } from "../../protocols/bfd/iana.ts"
+import { describeDiagnostic, bfdDiagnostics } from "../../protocols/bfd/iana.ts"
 import type { RemoteState, Session } from "../../protocols/bfd/state.ts"
-import { detectionTimeUs, transmitIntervalUs } from "../../protocols/bfd/timing.ts"
+import { computeDetectionTimeUs, computeTransmitIntervalUs } from "../../protocols/bfd/timing.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { zeroBfdCounters } from "./counters.ts"
 import {
   type BfdCounters,
-  bfdKey,
+  toBfdSessionKey,
   type BfdSessionReport,
   type DesiredBfdSession,
   type BfdRemoteReport,
@@ -30,18 +30,24 @@ export function buildBfdSessionReport({
   error,
 }: BfdReportInput): BfdSessionReport {
   const { profile: _, ...id } = desired
-  const common = { ...id, key: bfdKey(desired), sinceMs, counters, ...(lastDown === undefined ? {} : { lastDown }) }
+  const common = {
+    ...id,
+    key: toBfdSessionKey(desired),
+    sinceMs,
+    counters,
+    ...(lastDown === undefined ? {} : { lastDown }),
+  }
   if (session === undefined) {
     const reason = error ?? "not started"
     return { ...common, state: "down", diagnostic: reason, localDiscriminator: 0, transmitIntervalMs: 0, echo: "off" }
   }
-  const timeUs = detectionTimeUs(session)
+  const timeUs = computeDetectionTimeUs(session)
   return omitUndefined({
     ...common,
     state: session.state,
     diagnostic: error ?? describeBfdState(session),
     localDiscriminator: session.localDiscriminator,
-    transmitIntervalMs: transmitIntervalUs(session) / 1000,
+    transmitIntervalMs: computeTransmitIntervalUs(session) / 1000,
     remote: session.remote && remoteReport(session.remote),
     detectionTimeMs: timeUs && timeUs / 1000,
     echo: echoOf(session),
@@ -71,10 +77,10 @@ function echoOf({ settings, echo }: Session): BfdSessionReport["echo"] {
 export function describeBfdState({ state, diagnostic: code, remote, settings }: Session): string {
   if (state === "admin-down" || state === "up") return describeDiagnostic(code)
   if (remote?.state === "admin-down") return "the peer is administratively down"
-  if (code === diagnostic.neighbourSignaledDown && remote !== undefined) {
+  if (code === bfdDiagnostics.neighbourSignaledDown && remote !== undefined) {
     return `${describeDiagnostic(code)}, its diagnostic: ${describeDiagnostic(remote.diagnostic)}`
   }
-  if (code !== diagnostic.none) return describeDiagnostic(code)
+  if (code !== bfdDiagnostics.none) return describeDiagnostic(code)
   if (remote !== undefined) return "the peer has not acknowledged our packets yet"
   return settings.passive ? "passive: waiting for the peer's first packet" : "no packet from the peer yet"
 }

@@ -1,10 +1,10 @@
-import { port } from "../../protocols/bfd/iana.ts"
-import { encode, type Packet } from "../../protocols/bfd/packet.ts"
+import { bfdPorts } from "../../protocols/bfd/iana.ts"
+import { encode, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import {
   type Effect,
   type Event,
-  adminDownLingerMs,
-  newSession,
+  computeAdminDownLingerMs,
+  createSession,
   step,
   type Timer,
 } from "../../protocols/bfd/session.ts"
@@ -19,7 +19,7 @@ import { EchoLink, type EchoBinding } from "./echo-link.ts"
 import type { BfdCounters, BfdSessionReport, DesiredBfdSession } from "./messages.ts"
 import type { ReceivedControlPacket } from "./receiver.ts"
 import { describeBfdState, buildBfdSessionReport, hasSameStatus } from "./session-report.ts"
-import { type ResolvedBfdSession, resolveBfdSession, sourcePortsOf } from "./settings.ts"
+import { type ResolvedBfdSession, resolveBfdSession, listSourcePorts } from "./settings.ts"
 
 /** Messages from a session actor to its parent. */
 export type BfdSessionNotice =
@@ -167,7 +167,7 @@ function startSession(state: BfdSessionActorState, context: Self): BfdSessionAct
     return { ...state, error: sender }
   }
   const { error: _, ...rest } = state
-  const session = newSession(plan.settings, config.discriminator)
+  const session = createSession(plan.settings, config.discriminator)
   return advance({ ...rest, sender, session }, { kind: "enable" }, context)
 }
 
@@ -179,7 +179,7 @@ function openSender(
   const any = plan.peer.includes(":") ? "::" : "0.0.0.0"
   const device = desired?.interface ?? desired?.vrf
   let reason = "no source port is free"
-  for (const from of sourcePortsOf(config.slot, environment.random.u32())) {
+  for (const from of listSourcePorts(config.slot, environment.random.u32())) {
     const at: DatagramBinding = omitUndefined({ address: plan.local ?? any, port: from, ttl: 255, interface: device })
     // Peers send to the well-known port, so ignore packets to the source port.
     const opened = environment.datagrams.open(at, { datagram: () => {}, error: () => {} })
@@ -191,7 +191,7 @@ function openSender(
 }
 
 function close(state: BfdSessionActorState, context: Self): BfdSessionActorState {
-  const waitMs = state.session === undefined ? 0 : adminDownLingerMs(state.session)
+  const waitMs = state.session === undefined ? 0 : computeAdminDownLingerMs(state.session)
   const next = advance({ ...state, closing: true }, { kind: "disable" }, context)
   context.timers.cancel("open")
   context.timers.set("close-timeout", waitMs, { kind: "close-timeout" })
@@ -275,10 +275,10 @@ function perform(state: BfdSessionActorState, effect: Effect, context: Self): Bf
   }
 }
 
-function send(state: BfdSessionActorState, packet: Packet, context: Self): BfdSessionActorState {
+function send(state: BfdSessionActorState, packet: BfdPacket, context: Self): BfdSessionActorState {
   const { sender, plan, desired } = state
   if (sender === undefined || plan === undefined) return state
-  const to = { address: plan.peer, port: desired?.multihop === true ? port.multihop : port.singleHop }
+  const to = { address: plan.peer, port: desired?.multihop === true ? bfdPorts.multihop : bfdPorts.singleHop }
   const sent = sender.socket.send(encode(packet), to)
   const { sendError, ...rest } = state
   if (sent.ok) return { ...rest, counters: incrementCounters(state.counters, "controlPacketOutput") }

@@ -1,6 +1,6 @@
-import type { Settings } from "../../protocols/bfd/state.ts"
+import type { BfdSettings } from "../../protocols/bfd/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { familyOf, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { BfdProfile, DesiredBfdSession } from "./messages.ts"
 
@@ -12,7 +12,7 @@ const firstSourcePort = 49_152
 const sourcePorts = 65_536 - firstSourcePort
 
 /** The source ports that belong to one slot, beginning at a random one. `random` is uniform in 0 … 2³²−1. */
-export function sourcePortsOf(slot: number, random: number): readonly number[] {
+export function listSourcePorts(slot: number, random: number): readonly number[] {
   const rounds = sourcePorts / maxBfdSessions
   return Array.from(
     { length: rounds },
@@ -23,7 +23,7 @@ export function sourcePortsOf(slot: number, random: number): readonly number[] {
 export interface ResolvedBfdSession {
   readonly peer: Ip
   readonly local?: Ip
-  readonly settings: Settings
+  readonly settings: BfdSettings
   /** The reason why the configured echo mode is not used. */
   readonly withoutEcho?: string
 }
@@ -40,7 +40,7 @@ type Field = keyof typeof bounds
 
 const valueOf = (profile: BfdProfile, field: Field): number => profile[field] ?? defaults[field]
 
-export const minimumTtlOf = (profile: BfdProfile): number => valueOf(profile, "minimumTtl")
+export const getMinimumTtl = (profile: BfdProfile): number => valueOf(profile, "minimumTtl")
 
 /** Validates a session, applies the defaults, and converts its intervals to microseconds. */
 export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBfdSession, string> {
@@ -55,7 +55,7 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
   const peer = parseIp(desired.peer)
   if (peer === undefined) return err(`BFD peer ${JSON.stringify(desired.peer)} is not an IP address`)
   const local = desired.local === undefined ? undefined : parseIp(desired.local)
-  if (desired.local !== undefined && (local === undefined || familyOf(local) !== familyOf(peer))) {
+  if (desired.local !== undefined && (local === undefined || getIpFamily(local) !== getIpFamily(peer))) {
     return err(
       `local address ${JSON.stringify(desired.local)} of the BFD session is not an address in the family of peer ${peer}`,
     )
@@ -84,5 +84,5 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
 function checkEchoSupport({ echoMode }: BfdProfile, multihop: boolean, peer: Ip): string | undefined {
   if (echoMode !== true) return undefined
   if (multihop) return "echo mode is not supported on multihop sessions (RFC 5883)"
-  return familyOf(peer) === "ipv6" ? "echo mode is for IPv4 only" : undefined
+  return getIpFamily(peer) === "ipv6" ? "echo mode is for IPv4 only" : undefined
 }

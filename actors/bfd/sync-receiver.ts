@@ -3,7 +3,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { DemuxEntry } from "./demultiplex.ts"
 import type { DesiredBfdSession } from "./messages.ts"
 import type { ReceivedControlPacket, ReceiveSocketSpec, BfdReceiver } from "./receiver.ts"
-import { minimumTtlOf, resolveBfdSession } from "./settings.ts"
+import { getMinimumTtl, resolveBfdSession } from "./settings.ts"
 
 interface SessionEntry {
   readonly ref: ActorRef<ReceivedControlPacket>
@@ -20,15 +20,15 @@ export function syncReceiver(receiver: BfdReceiver, sessions: Iterable<SessionEn
     if (!plan.ok) continue
     const { peer, local } = plan.value
     const { multihop, profile } = desired
-    needed.push(controlSocketOf(desired))
-    if (!multihop) needed.push({ ...controlSocketOf(desired), isEcho: true })
+    needed.push(getControlSocketSpec(desired))
+    if (!multihop) needed.push({ ...getControlSocketSpec(desired), isEcho: true })
     targets.push(
       omitUndefined({
         owner: ref,
         discriminator,
         peer,
         multihop,
-        minimumTtl: minimumTtlOf(profile),
+        minimumTtl: getMinimumTtl(profile),
         local,
         interface: desired.interface,
         vrf: desired.vrf,
@@ -40,5 +40,5 @@ export function syncReceiver(receiver: BfdReceiver, sessions: Iterable<SessionEn
 }
 
 /** Returns the socket on which a session receives Control packets. */
-export const controlSocketOf = ({ peer, multihop, vrf }: DesiredBfdSession): ReceiveSocketSpec =>
+export const getControlSocketSpec = ({ peer, multihop, vrf }: DesiredBfdSession): ReceiveSocketSpec =>
   omitUndefined({ family: peer.includes(":") ? "ipv6" : "ipv4", multihop, vrf })

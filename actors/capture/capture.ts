@@ -1,10 +1,10 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { prefixAround, prefixContains } from "../../protocols/prefix.ts"
+import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface, PacketSocket, CaptureFilter } from "../../supervision/environment.ts"
-import type { CaptureCommand, Captured, CapturedFrame } from "./messages.ts"
+import type { CaptureCommand, CapturedFrames, CapturedFrame } from "./messages.ts"
 
 /** The thread uses about 14 MB, so it stops when it is idle. */
 const idleTimeoutMs = 30_000
@@ -40,7 +40,7 @@ export const captureActor: Actor<
 }
 
 /** The configuration of the capture thread. */
-export type FramesConfig = Pick<CaptureFilter, "gossip">
+export type FrameCaptureConfig = Pick<CaptureFilter, "gossip">
 
 interface Capture {
   readonly sockets: readonly PacketSocket[]
@@ -52,7 +52,7 @@ interface Capture {
 }
 
 interface FramesState {
-  readonly config: FramesConfig
+  readonly config: FrameCaptureConfig
   readonly captures: Map<string, Capture>
 }
 
@@ -66,7 +66,7 @@ const pollTimeoutMs = 10_000
 type FramesMessage = CaptureCommand | { readonly kind: "expire" }
 
 /** Buffers captured frames until they are polled. Runs in its own thread, so that a flood delays no other actor. */
-export const framesActor: Actor<FramesConfig, FramesState, FramesMessage> = {
+export const frameCaptureActor: Actor<FrameCaptureConfig, FramesState, FramesMessage> = {
   kind: "captured-frames",
   start(config, context) {
     context.timers.every("gone", pollTimeoutMs / 2, { kind: "expire" })
@@ -99,13 +99,17 @@ export const framesActor: Actor<FramesConfig, FramesState, FramesMessage> = {
   },
 }
 
-function flush(capture: Capture, nowMs: number): Captured {
+function flush(capture: Capture, nowMs: number): CapturedFrames {
   const { frames, dropped, problem, sockets } = capture
   Object.assign(capture, { polledAtMs: nowMs, frames: [], bytes: 0, dropped: 0 })
   return omitUndefined({ kind: "captured", frames, dropped, interfaces: sockets.length, problem })
 }
 
-function startCapture(address: string, { gossip }: FramesConfig, { environment }: Context<FramesMessage>): Capture {
+function startCapture(
+  address: string,
+  { gossip }: FrameCaptureConfig,
+  { environment }: Context<FramesMessage>,
+): Capture {
   const { clock, packets } = environment
   const sockets: PacketSocket[] = []
   const problems: string[] = []
@@ -149,7 +153,7 @@ function interfacesFor(address: string, interfaces: readonly NetworkInterface[])
   const near = eligible.filter(({ addresses }) =>
     addresses.some((own) => {
       const local = parseIp(own.address)
-      return ip !== undefined && local !== undefined && prefixContains(prefixAround(local, own.prefixLength), ip)
+      return ip !== undefined && local !== undefined && prefixContains(toEnclosingPrefix(local, own.prefixLength), ip)
     }),
   )
   return (near.length > 0 ? near : eligible).slice(0, maxInterfaces)

@@ -6,11 +6,11 @@ export interface CaptureCommand {
   readonly id: string
   /** The address to capture, in canonical IPv4 or IPv6 form. */
   readonly address: string
-  readonly replyTo: ActorRef<Captured>
+  readonly replyTo: ActorRef<CapturedFrames>
 }
 
 /** The frames captured since the previous poll with the same `id`. */
-export interface Captured {
+export interface CapturedFrames {
   readonly kind: "captured"
   readonly frames: readonly CapturedFrame[]
   /** The number of frames dropped because the buffer was full. */

@@ -6,7 +6,7 @@ import { type ApiMessage, apiActor } from "../api.ts"
 import { probeKernel } from "../node-watch/tcp-probe.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "./messages.ts"
 import {
-  judgeNode,
+  decideNodeState,
   type KnownNode,
   type NodeEvidence,
   type DeadNodeLimits,
@@ -267,7 +267,7 @@ const freshReports = ({ reports }: DeadNodesState, nowMs: number): readonly (rea
 function verdictOn(state: DeadNodesState, node: string, nowMs: number): NodeVerdict {
   const { nodes, dead, leases, connectedSinceMs = nowMs, config } = state
   const fresh = freshReports(state, nowMs)
-  return judgeNode({
+  return decideNodeState({
     node,
     reports: new Map(fresh.map(([speaker, { report }]) => [speaker, report])),
     late: new Set(fresh.filter(([, { late }]) => late.has(node)).map(([speaker]) => speaker)),

@@ -1,10 +1,10 @@
 import { apiGroup } from "../../common/api-group.ts"
 import {
-  familiesOf,
-  familyOfPrefix,
+  listNeighbourFamilies,
+  getPrefixFamily,
   type FrrConfiguration,
   type FrrRouter,
-  type Neighbour,
+  type FrrNeighborConfig,
 } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { validateFrrNeighbour } from "../../protocols/frr/validate.ts"
@@ -22,7 +22,7 @@ export interface FrrTranslation {
  */
 export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrTranslation {
   const leftOut = new Map<string, string>()
-  const routers = new Map<string, FrrRouter & { readonly neighbours: Neighbour[] }>()
+  const routers = new Map<string, FrrRouter & { readonly neighbours: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
   for (const peer of peers) {
     const { routerId: id, vrf, authentication, passive } = peer.session
@@ -55,9 +55,9 @@ export const findRemovedRouters = (before: FrrConfiguration, next: FrrConfigurat
     .filter(({ vrf }) => next.routers.every((router) => router.vrf !== vrf))
     .map((router) => ({ ...router, neighbours: [] }))
 
-function neighbourOf({ session, frr, routes }: DesiredPeer): Neighbour {
+function neighbourOf({ session, frr, routes }: DesiredPeer): FrrNeighborConfig {
   const { address, families } = session
-  const neighbour: Omit<Neighbour, "routes"> = omitUndefined({
+  const neighbour: Omit<FrrNeighborConfig, "routes"> = omitUndefined({
     at: address,
     unnumbered: address === session.interface,
     asn: session.peerASN,
@@ -75,11 +75,11 @@ function neighbourOf({ session, frr, routes }: DesiredPeer): Neighbour {
     bothFamilies: families?.length === 2,
     disableMP: frr?.disableMP === true,
   })
-  const its = familiesOf(neighbour)
+  const its = listNeighbourFamilies(neighbour)
   return {
     ...neighbour,
     routes: mergeGroups(routes).flatMap((group) => {
-      const prefixes = group.prefixes.filter((prefix) => its.includes(familyOfPrefix(prefix)))
+      const prefixes = group.prefixes.filter((prefix) => its.includes(getPrefixFamily(prefix)))
       return prefixes.length === 0 ? [] : [{ ...group, prefixes }]
     }),
   }

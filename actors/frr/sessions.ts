@@ -1,8 +1,8 @@
 import type { FrrStatus, FrrSession } from "../../config/frr-host.ts"
-import { familyOfPrefix, neighbourId } from "../../protocols/frr/configuration.ts"
+import { getPrefixFamily, formatNeighbourId } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DesiredPeer, SessionReport, TransportReport } from "../session/messages.ts"
-import { sessionFamilies } from "../session/offer.ts"
+import { listSessionFamilies } from "../session/offer.ts"
 
 /** The history of a session. FRR reports only the current state. */
 export interface FrrSessionHistory {
@@ -44,7 +44,7 @@ export function updateSessionHistories(
 }
 
 const sessionOf = ({ session: { address, vrf } }: DesiredPeer, { sessions }: FrrStatus): FrrSession | undefined =>
-  sessions.get(neighbourId(address, vrf))
+  sessions.get(formatNeighbourId(address, vrf))
 
 export function buildFrrSessionReports(
   peers: readonly DesiredPeer[],
@@ -84,9 +84,9 @@ export function buildFrrSessionReports(
 
 /** Returns the distinct prefixes in the peer's address families. */
 function prefixesOf({ session, routes }: DesiredPeer): readonly string[] {
-  const families = sessionFamilies(session)
+  const families = listSessionFamilies(session)
   const all = new Set(routes.flatMap(({ prefixes }) => prefixes))
-  return [...all].filter((prefix) => families.includes(familyOfPrefix(prefix)))
+  return [...all].filter((prefix) => families.includes(getPrefixFamily(prefix)))
 }
 
 /** Returns the routes of a peer that FRR already advertises. */

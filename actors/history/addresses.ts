@@ -3,7 +3,7 @@ import type { AddressesDecided, HistoryCommand } from "./messages.ts"
 import { describeReservations } from "../../decisions/allocation/reasons.ts"
 
 /** Returns the entry for an allocation decision, or undefined if the Service neither had nor needs an address. */
-export function addressEntry({
+export function buildAddressEntry({
   atMs,
   service,
   before,

@@ -6,19 +6,19 @@ import {
   type ServiceDecision,
   type ServiceVerdict,
 } from "../../decisions/announcement/service.ts"
-import { type AnnouncementProtocol, announcedAddresses } from "../../decisions/announcement/transition.ts"
+import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AnnouncementChanged } from "./messages.ts"
 
 /** Returns one entry for each protocol in which this node started or stopped announcing the Service. */
-export const announcementEntries = ({ before, after, ...decided }: AnnouncementChanged): readonly HistoryEntry[] =>
+export const buildAnnouncementEntries = ({ before, after, ...decided }: AnnouncementChanged): readonly HistoryEntry[] =>
   protocols.flatMap((protocol) => {
     const change = {
       protocol,
-      before: announcedAddresses(before, protocol),
-      after: announcedAddresses(after, protocol),
+      before: listAnnouncedAddresses(before, protocol),
+      after: listAnnouncedAddresses(after, protocol),
     }
-    return announcementEntry(change, decided) ?? []
+    return buildAnnouncementEntry(change, decided) ?? []
   })
 
 const protocols: readonly AnnouncementProtocol[] = ["bgp", "layer2"]
@@ -31,7 +31,7 @@ interface Change {
 }
 
 /** Returns the entry for a change, or undefined if the addresses are the same. */
-export function announcementEntry(
+export function buildAnnouncementEntry(
   { protocol, before, after }: Change,
   { atMs, service, verdict, inputs }: Pick<AnnouncementChanged, "atMs" | "service" | "verdict" | "inputs">,
 ): HistoryEntry | undefined {

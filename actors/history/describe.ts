@@ -1,12 +1,12 @@
 import type { HistoryEntry } from "./entry.ts"
-import type { SourcedEntry } from "./merge.ts"
+import type { SourcedHistoryEntry } from "./merge.ts"
 
 /** Returns the display name of an entry's source: the node name, or `controller`. */
-export const sourceNameOf = ({ component, by }: Pick<SourcedEntry, "component" | "by">): string =>
+export const formatEntrySource = ({ component, by }: Pick<SourcedHistoryEntry, "component" | "by">): string =>
   component === "controller" ? "controller" : by
 
 /** Describes an entry as a sentence whose omitted subject is the recording node or controller. */
-export function describeEntry(entry: HistoryEntry): string {
+export function describeHistoryEntry(entry: HistoryEntry): string {
   // An allocation's reason starts with the addresses, which the action already names.
   const reason = entry.reasons?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
   if (reason === "") return describeAction(entry)

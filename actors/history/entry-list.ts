@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { type HistoryEntry, parseHistoryEntry, mentionsAny } from "./entry.ts"
-import { completenessMarker, type RecordedFact, isFact, isFactLine } from "./facts.ts"
+import { createCompletenessMarker, type RecordedFact, isRecordedFact, isFactLine } from "./facts.ts"
 import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
 /** Memory budget per entry, in characters. */
@@ -10,7 +10,7 @@ export const charactersPerEntry = 400
  * A bounded list of entries and facts as JSON lines. When it is full, the oldest lines are dropped. Lines that describe
  * current state, such as an ongoing announcement, stay available as active entries.
  */
-export class EntryList {
+export class HistoryBuffer {
   readonly #maxEntries: number
   /** Identifies this list in cursors, so that a position from before a restart is not reused. */
   readonly #instanceId: string
@@ -77,7 +77,7 @@ export class EntryList {
     const first = Math.max(0, from - this.#dropped)
     const lines = this.#lines.slice(first).filter((line, i) => wanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
-    const between = facts && olderActive.length > 0 ? [JSON.stringify(completenessMarker(oldestMs ?? 0))] : []
+    const between = facts && olderActive.length > 0 ? [JSON.stringify(createCompletenessMarker(oldestMs ?? 0))] : []
     return {
       lines: [...olderActive, ...between, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
@@ -131,7 +131,7 @@ export class EntryList {
 function parseLine(line: string): HistoryEntry | RecordedFact | undefined {
   try {
     const value: unknown = JSON.parse(line)
-    return isFact(value) ? value : parseHistoryEntry(value)
+    return isRecordedFact(value) ? value : parseHistoryEntry(value)
   } catch {
     return undefined
   }

@@ -119,12 +119,12 @@ export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
 const nameFields = new Set(["service", "peer", "address", "from", "to", "node", "mac"])
 
 /** Returns the addresses, Services, nodes and peers that an entry mentions. */
-export const namesIn = (entry: HistoryEntry): readonly string[] => [
+export const listMentionedNames = (entry: HistoryEntry): readonly string[] => [
   ...("ips" in entry ? entry.ips : []),
   ...Object.entries(entry).flatMap(([field, value]) => (nameFields.has(field) ? String(value) : [])),
 ]
 
 /** Returns true if the entry mentions one of these names. A Service also matches without its namespace. */
 export const mentionsAny = (entry: HistoryEntry, subjects: readonly string[]): boolean =>
-  namesIn(entry).some((name) => subjects.includes(name)) ||
+  listMentionedNames(entry).some((name) => subjects.includes(name)) ||
   ("service" in entry && subjects.includes(entry.service.slice(entry.service.indexOf("/") + 1)))

@@ -1,4 +1,4 @@
-import { addressTag } from "../../cluster/node-meta.ts"
+import { hashAddress } from "../../cluster/node-meta.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -28,13 +28,13 @@ export interface RecordedFact {
 }
 
 /** Invalidates all earlier facts. Written when the history actor starts or rotates its file. */
-const resetMarker = (atMs: number): RecordedFact => deletionFact(atMs, "everything")
+const resetMarker = (atMs: number): RecordedFact => createDeletionFact(atMs, "everything")
 
 /**
  * Marks the point from which facts are complete. Earlier decisions cannot be replayed, because their facts were
  * dropped.
  */
-export const completenessMarker = (atMs: number): RecordedFact => ({
+export const createCompletenessMarker = (atMs: number): RecordedFact => ({
   atMs,
   type: "fact",
   subject: "everything",
@@ -45,7 +45,7 @@ export const completenessMarker = (atMs: number): RecordedFact => ({
 export const isFactLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Validates parsed JSON from a file or another daemon. */
-export const isFact = (value: unknown): value is RecordedFact =>
+export const isRecordedFact = (value: unknown): value is RecordedFact =>
   typeof value === "object" &&
   value !== null &&
   "type" in value &&
@@ -75,7 +75,7 @@ export interface ServiceFact {
 const maxExchanges = 50
 
 /** Yields the inputs of an announcement decision that differ from the view `before`. */
-export function* announcementFacts(
+export function* recordAnnouncementFacts(
   atMs: number,
   key: ServiceKey,
   { service, endpoints, view, shared }: ElectionInput,
@@ -89,21 +89,21 @@ export function* announcementFacts(
     yield* changes(atMs, "node", nodes, before?.nodes, nodeFact)
     yield* changes(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
   }
-  if (service === undefined) return yield deletionFact(atMs, `service ${key}`)
+  if (service === undefined) return yield createDeletionFact(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<ServiceFact>({
     service: serviceFact(service),
     endpoints: endpoints && endpointFact(endpoints),
     shared,
-    claims: ip && claims?.get(addressTag(ip)),
+    claims: ip && claims?.get(hashAddress(ip)),
     order: ip && spread?.orders.get(ip),
   })
   yield fact(atMs, `service ${key}`, known)
 }
 
 /** Yields the inputs of an allocation decision. Omits pools that are unchanged since `before`. */
-export function* allocationFacts(
+export function* recordAllocationFacts(
   atMs: number,
   key: ServiceKey,
   { service, pools, hints, exchanges }: AllocationInputs,
@@ -119,7 +119,7 @@ export function* allocationFacts(
   )
 }
 
-export const deletionFact = (atMs: number, subject: string): RecordedFact => ({ atMs, type: "fact", subject })
+export const createDeletionFact = (atMs: number, subject: string): RecordedFact => ({ atMs, type: "fact", subject })
 const fact = (atMs: number, subject: string, value: unknown): RecordedFact => ({
   atMs,
   type: "fact",
@@ -135,7 +135,7 @@ function* changes<T>(
   read: (one: T) => T,
 ): Iterable<RecordedFact> {
   for (const [name, one] of now) if (before?.get(name) !== one) yield fact(atMs, `${kind} ${name}`, read(one))
-  for (const name of before?.keys() ?? []) if (!now.has(name)) yield deletionFact(atMs, `${kind} ${name}`)
+  for (const name of before?.keys() ?? []) if (!now.has(name)) yield createDeletionFact(atMs, `${kind} ${name}`)
 }
 
 /** Omits per-address data, which is recorded with each Service. */

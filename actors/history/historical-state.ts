@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { SourcedEntry } from "./merge.ts"
+import type { SourcedHistoryEntry } from "./merge.ts"
 
 /** The announcements and BGP sessions at one point in time. */
 export interface HistoricalState {
@@ -17,7 +17,7 @@ export interface AnnouncedAddress {
 }
 
 /** Reconstructs the state at `atMs` (Unix milliseconds) from merged entries, which must be sorted oldest first. */
-export function reconstructState(entries: readonly SourcedEntry[], atMs: number): HistoricalState {
+export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: number): HistoricalState {
   const addresses = new Map<string, AnnouncedAddress>()
   const sessions = new Map<string, HistoricalState["sessions"][number]>()
   const change = (ips: readonly string[], update: (one: AnnouncedAddress) => AnnouncedAddress) => {

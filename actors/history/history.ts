@@ -2,18 +2,18 @@ import { truncateText } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { refTo } from "../../supervision/system.ts"
+import { createActorRef } from "../../supervision/system.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { SessionReport } from "../session/messages.ts"
-import { addressEntry, buildServiceDeletedEntry } from "./addresses.ts"
-import { announcementEntries } from "./announcements.ts"
+import { buildAddressEntry, buildServiceDeletedEntry } from "./addresses.ts"
+import { buildAnnouncementEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import { EntryList, charactersPerEntry } from "./entry-list.ts"
-import { allocationFacts, announcementFacts, type RecordedFact, deletionFact } from "./facts.ts"
-import type { HistoryCommand, HistoryPage, ReadHistory } from "./messages.ts"
-import { bfdEntries, sessionEntries } from "./sessions.ts"
-import { layer2Entry } from "./layer2.ts"
+import { HistoryBuffer, charactersPerEntry } from "./entry-list.ts"
+import { recordAllocationFacts, recordAnnouncementFacts, type RecordedFact, createDeletionFact } from "./facts.ts"
+import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages.ts"
+import { buildBfdEntries, buildSessionEntries } from "./sessions.ts"
+import { buildLayer2Entry } from "./layer2.ts"
 
 export interface HistoryConfig {
   readonly maxEntries: number
@@ -37,7 +37,7 @@ export interface HistoryFiles {
 export const historyMailbox = { capacity: 20_000, overflow: "drop-oldest" } as const
 
 /** The address of the history actor in every daemon. */
-export const historyRef: ActorRef<HistoryCommand> = refTo("/history")
+export const historyRef: ActorRef<HistoryCommand> = createActorRef("/history")
 
 /**
  * Supervises `/history/entries` and forwards messages to it. Restarts are unlimited, so a failure in the history never
@@ -69,7 +69,7 @@ type Message = HistoryCommand | { readonly kind: "wait-expired"; readonly id: nu
 
 interface EntriesState {
   readonly config: HistoryConfig
-  readonly entries: EntryList
+  readonly entries: HistoryBuffer
   readonly sessions: readonly SessionReport[]
   readonly paths: readonly BfdSessionReport[]
   /** The last recorded view and pools. Later facts record only the differences. */
@@ -80,7 +80,7 @@ interface EntriesState {
   /** The file is rotated when it exceeds this length. */
   readonly rotateAtCharacters: number
   /** Long-polling queries that wait for a new entry. */
-  readonly waiting: ReadonlyMap<number, ReadHistory>
+  readonly waiting: ReadonlyMap<number, ReadHistoryRequest>
   readonly lastQueryId: number
 }
 
@@ -91,7 +91,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
   kind: "history-entries",
   async start(config, { environment }) {
     const { lines, characters } = (await config.files?.read()) ?? { lines: [], characters: 0 }
-    const entries = new EntryList(config.maxEntries, environment.random.u32().toString(36), lines)
+    const entries = new HistoryBuffer(config.maxEntries, environment.random.u32().toString(36), lines)
     const file = {
       fileCharacters: characters,
       rotateAtCharacters: rotationThreshold(config, lengthOf(entries.activeLines())),
@@ -104,30 +104,30 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const facts = allocationFacts(atMs, service, inputs, state.pools)
-        return write({ ...state, pools: inputs.pools }, [...facts, addressEntry(message)], context)
+        const facts = recordAllocationFacts(atMs, service, inputs, state.pools)
+        return write({ ...state, pools: inputs.pools }, [...facts, buildAddressEntry(message)], context)
       }
       case "service-deleted":
         return write(
           state,
-          [deletionFact(message.atMs, `service ${message.service}`), buildServiceDeletedEntry(message)],
+          [createDeletionFact(message.atMs, `service ${message.service}`), buildServiceDeletedEntry(message)],
           context,
         )
       case "configuration-checked":
         return write(state, [configurationEntry(message)], context)
       case "announcement-changed": {
         const { atMs, service, inputs } = message
-        const facts = announcementFacts(atMs, service, inputs, state.view)
-        return write({ ...state, view: inputs.view }, [...facts, ...announcementEntries(message)], context)
+        const facts = recordAnnouncementFacts(atMs, service, inputs, state.view)
+        return write({ ...state, view: inputs.view }, [...facts, ...buildAnnouncementEntries(message)], context)
       }
       case "layer2-event":
-        return write(state, [layer2Entry(message)], context)
+        return write(state, [buildLayer2Entry(message)], context)
       case "bgp-report": {
-        const entries = sessionEntries(state.sessions, message.sessions, context.environment.clock.wallMs())
+        const entries = buildSessionEntries(state.sessions, message.sessions, context.environment.clock.wallMs())
         return write({ ...state, sessions: message.sessions }, entries, context)
       }
       case "bfd-report": {
-        const entries = bfdEntries(state.paths, message.sessions)
+        const entries = buildBfdEntries(state.paths, message.sessions)
         return write({ ...state, paths: message.sessions }, entries, context)
       }
       case "read":
@@ -194,7 +194,7 @@ const rotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: numb
 
 const lengthOf = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 
-function read(state: EntriesState, request: ReadHistory, context: Context<Message>): EntriesState {
+function read(state: EntriesState, request: ReadHistoryRequest, context: Context<Message>): EntriesState {
   const page = state.entries.read(request.query)
   if (page.lines.length > 0 || request.waitMs === 0 || state.waiting.size >= maxWaiting) {
     context.send(request.replyTo, page)
@@ -203,7 +203,7 @@ function read(state: EntriesState, request: ReadHistory, context: Context<Messag
   const id = state.lastQueryId + 1
   context.timers.set(`waited ${id}`, request.waitMs, { kind: "wait-expired", id })
   // Advance the cursor so that these lines are not searched again.
-  const waiting: ReadHistory = { ...request, query: { ...request.query, after: page.next } }
+  const waiting: ReadHistoryRequest = { ...request, query: { ...request.query, after: page.next } }
   return { ...state, lastQueryId: id, waiting: new Map([...state.waiting, [id, waiting]]) }
 }
 

@@ -4,7 +4,7 @@ import type { Layer2Event } from "../layer2/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 
 /** Returns the entry for a layer 2 event, or undefined if the event is not recorded. */
-export function layer2Entry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
+export function buildLayer2Entry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause, reasons } = event

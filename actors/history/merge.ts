@@ -2,7 +2,7 @@ import type { HistoryEntry } from "./entry.ts"
 import type { History } from "./messages.ts"
 
 /** A history entry with its source. `by` is the speaker's node or the controller's Pod. */
-export type SourcedEntry = HistoryEntry & Pick<History, "component"> & { readonly by: string }
+export type SourcedHistoryEntry = HistoryEntry & Pick<History, "component"> & { readonly by: string }
 
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
 export interface FetchedHistory {
@@ -16,11 +16,13 @@ export interface FetchedHistory {
  * Merges the histories of several processes, oldest first. Corrects clock offsets to the client's clock, and sorts each
  * takeover before the hand-over that it caused.
  */
-export function mergeHistories(all: readonly FetchedHistory[]): readonly SourcedEntry[] {
+export function mergeHistories(all: readonly FetchedHistory[]): readonly SourcedHistoryEntry[] {
   const entries = all.flatMap(({ history, ...timing }) => {
-    const aheadMs = clockAheadMs(history.nowMs, timing)
+    const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
     const { component, name: by } = history
-    return history.entries.map((entry): SourcedEntry => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }))
+    return history.entries.map(
+      (entry): SourcedHistoryEntry => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
+    )
   })
   return sortCausesFirst(entries.toSorted((a, b) => a.atMs - b.atMs))
 }
@@ -28,7 +30,7 @@ export function mergeHistories(all: readonly FetchedHistory[]): readonly Sourced
 /**
  * Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time.
  */
-export function clockAheadMs(
+export function estimateClockOffsetMs(
   nowMs: number,
   { requestedAtMs, receivedAtMs: answeredMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
 ): number {
@@ -40,7 +42,7 @@ export function clockAheadMs(
 const maxSkewMs = 100
 
 /** Moves a node's claim before the hand-over to that node, if clock skew has reversed them. */
-function sortCausesFirst(entries: readonly SourcedEntry[]): readonly SourcedEntry[] {
+function sortCausesFirst(entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
   const ordered = [...entries]
   for (let i = 0; i < ordered.length; i++) {
     const effect = ordered[i]
@@ -57,8 +59,8 @@ function sortCausesFirst(entries: readonly SourcedEntry[]): readonly SourcedEntr
 }
 
 const isClaim = (
-  entry: SourcedEntry | undefined,
-  { to, ips }: Extract<SourcedEntry, { readonly type: "handed-back" | "handed-over" }>,
+  entry: SourcedHistoryEntry | undefined,
+  { to, ips }: Extract<SourcedHistoryEntry, { readonly type: "handed-back" | "handed-over" }>,
 ) =>
   entry !== undefined &&
   entry.by === to &&

@@ -3,7 +3,7 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
-import type { ServiceOutcome } from "../../decisions/allocation/outcome.ts"
+import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
@@ -34,7 +34,7 @@ export type HistoryCommand =
   /** A configuration was activated or rejected. */
   | { readonly kind: "configuration-checked"; readonly atMs: number; readonly condition: ConfigurationCondition }
   | { readonly kind: "entry"; readonly entry: HistoryEntry }
-  | ReadHistory
+  | ReadHistoryRequest
   /** Records the shutdown. The reply is sent when the file is complete. */
   | { readonly kind: "stopping"; readonly atMs: number; readonly replyTo: ActorRef<"written"> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<HistoryMetrics> }
@@ -48,7 +48,7 @@ export interface AddressesDecided {
   readonly service: ServiceKey
   /** The Service's addresses before the decision. */
   readonly before: readonly string[]
-  readonly decision: Pick<ServiceOutcome, "state" | "ingress" | "condition">
+  readonly decision: Pick<AllocationOutcome, "state" | "ingress" | "condition">
   readonly reasons: readonly AllocationReason[]
   readonly inputs: AllocationInputs
 }
@@ -79,7 +79,7 @@ export interface AnnouncementChanged {
   readonly inputs: ElectionInput
 }
 
-export interface ReadHistory {
+export interface ReadHistoryRequest {
   readonly kind: "read"
   readonly query: HistoryQuery
   /** How long to wait for a new entry if none matches. */

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
-import { addressTag } from "../../cluster/node-meta.ts"
+import { hashAddress } from "../../cluster/node-meta.ts"
 import type { NodeFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { AllocationRequest } from "../../decisions/allocation/allocation-table.ts"
 import { converge } from "../../decisions/allocation/decide.ts"
-import { ingressOf } from "../../decisions/allocation/pending-write.ts"
+import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
@@ -14,11 +14,11 @@ import { decideService } from "../../decisions/announcement/service.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import {
   type AnnouncementProtocol,
-  announcedAddresses,
+  listAnnouncedAddresses,
   applyDecision,
 } from "../../decisions/announcement/transition.ts"
-import { addressEntry } from "./addresses.ts"
-import { announcementEntry, describeAnnouncementReasons } from "./announcements.ts"
+import { buildAddressEntry } from "./addresses.ts"
+import { buildAnnouncementEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { RecordedFact, ServiceFact, SpeakerFact } from "./facts.ts"
 import { fromJson, toJson } from "./json-value.ts"
@@ -59,7 +59,7 @@ const isDecision = (entry: HistoryEntry | RecordedFact): entry is Decision =>
  * Repeats the decisions in one process's history, which must be sorted oldest first.
  * @throws {TypeError} if a recorded fact is malformed.
  */
-export function replay(recorded: readonly (HistoryEntry | RecordedFact)[]): ReplayResult {
+export function replayDecisions(recorded: readonly (HistoryEntry | RecordedFact)[]): ReplayResult {
   const facts = new FactStore()
   const differences: ReplayDifference[] = []
   let [same, unknown] = [0, 0]
@@ -91,10 +91,10 @@ function replayAnnouncement(
   const verdict = decideService(inputs.service, inputs.endpoints, inputs.view, inputs)
   const { decision } = verdict
   const chosen = decision.kind === "considered" ? decision[protocol].decision.kind : "withhold"
-  const after = announcedAddresses(applyDecision(undefined, decision).after, protocol)
+  const after = listAnnouncedAddresses(applyDecision(undefined, decision).after, protocol)
   const change = { protocol, before, after: chosen === "undecided" ? before : after }
   return (
-    announcementEntry(change, { atMs, service: key, verdict, inputs }) ?? {
+    buildAnnouncementEntry(change, { atMs, service: key, verdict, inputs }) ?? {
       type: "unchanged",
       reasons: describeAnnouncementReasons(verdict, protocol),
     }
@@ -115,7 +115,7 @@ function replayAllocation(
   const verdict = runWithRecordedResponses(converge(service, facts.pools, hints), exchanges)
   if ("kind" in verdict) return verdict
   return (
-    addressEntry({ atMs, service: key, before: ingressOf(service), ...verdict }) ?? {
+    buildAddressEntry({ atMs, service: key, before: getIngressIps(service), ...verdict }) ?? {
       type: "unchanged",
     }
   )
@@ -179,7 +179,7 @@ class FactStore {
     if (election?.kind !== "on" || ip === undefined) return { service, endpoints, shared, view }
     const own: ElectionFacts = {
       ...election,
-      claims: new Map(claims && [[addressTag(ip), claims]]),
+      claims: new Map(claims && [[hashAddress(ip), claims]]),
       spread: { ...election.spread, orders: new Map(order && [[ip, order]]) },
     }
     return { service, endpoints, shared, view: { ...view, election: own } }

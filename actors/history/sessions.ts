@@ -3,7 +3,7 @@ import type { SessionReport } from "../session/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 
 /** Returns entries for the BGP session changes between two reports. Failed connection attempts are omitted. */
-export function sessionEntries(
+export function buildSessionEntries(
   before: readonly SessionReport[],
   now: readonly SessionReport[],
   atMs: number,
@@ -35,7 +35,7 @@ export function sessionEntries(
 }
 
 /** Returns entries for the BFD sessions that went up or down between two reports. */
-export function bfdEntries(
+export function buildBfdEntries(
   before: readonly BfdSessionReport[],
   now: readonly BfdSessionReport[],
 ): readonly HistoryEntry[] {

@@ -3,20 +3,24 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Address } from "./messages.ts"
 
 /** `elsewhere`: this node announces the address on other interfaces. Undefined: it does not announce the address. */
-export type Answer = "here" | "elsewhere" | undefined
+export type AddressAnswer = "here" | "elsewhere" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
 export const includesInterface = (interfaces: Layer2Address["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /** Returns how the interface `name` answers for an address according to the table. */
-export function answerOn(name: string, address: Layer2Address | undefined): Answer {
+export function decideAnswer(name: string, address: Layer2Address | undefined): AddressAnswer {
   if (address?.role !== "own") return undefined
   return includesInterface(address.interfaces, name) ? "here" : "elsewhere"
 }
 
 /** Applies the take-overs, yields and hand-overs of failure detection to the table's answer. */
-export function applyOverrides(answer: Answer, ip: Ip, { taken, yielded, handingOver }: AnswerOverrides): Answer {
+export function applyOverrides(
+  answer: AddressAnswer,
+  ip: Ip,
+  { taken, yielded, handingOver }: AnswerOverrides,
+): AddressAnswer {
   if (yielded.has(ip)) return undefined
   return taken.has(ip) || handingOver?.has(ip) === true ? "here" : answer
 }
@@ -24,7 +28,7 @@ export function applyOverrides(answer: Answer, ip: Ip, { taken, yielded, handing
 const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses whose override differs. */
-export const changedOverrides = (before: AnswerOverrides, after: AnswerOverrides): readonly Ip[] =>
+export const diffOverrides = (before: AnswerOverrides, after: AnswerOverrides): readonly Ip[] =>
   (["taken", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),
   ])

@@ -4,7 +4,7 @@ import type { Ip } from "../../protocols/ip.ts"
  * The announcement schedule of an interface. As in MetalLB, a new address is announced at 0, 1.1, 2.2, 3.3 and 4.4
  * seconds, in case frames are lost.
  */
-export type Bursts = ReadonlyMap<Ip, Burst>
+export type AnnouncementBursts = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
@@ -18,7 +18,12 @@ const intervalMs = 1100
 const batchSize = 64
 
 /** Starts the bursts of addresses that are only in `now`, and cancels those that are only in `before`. */
-export function updateBursts(bursts: Bursts, before: ReadonlySet<Ip>, now: ReadonlySet<Ip>, nowMs: number): Bursts {
+export function updateBursts(
+  bursts: AnnouncementBursts,
+  before: ReadonlySet<Ip>,
+  now: ReadonlySet<Ip>,
+  nowMs: number,
+): AnnouncementBursts {
   const next = new Map(bursts)
   for (const ip of before) if (!now.has(ip)) next.delete(ip)
   for (const ip of now) if (!before.has(ip)) next.set(ip, { left: burstsPerAddress, dueMs: nowMs })
@@ -26,14 +31,14 @@ export function updateBursts(bursts: Bursts, before: ReadonlySet<Ip>, now: Reado
 }
 
 /** Restarts the bursts of addresses that are not new. These are one announcement shorter, and new addresses go first. */
-export function restartBursts(bursts: Bursts, ips: readonly Ip[], nowMs: number): Bursts {
+export function restartBursts(bursts: AnnouncementBursts, ips: readonly Ip[], nowMs: number): AnnouncementBursts {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
 }
 
 /** Adds one immediate announcement for each address. Running bursts keep their schedule. */
-export function addAnnouncements(bursts: Bursts, ips: readonly Ip[]): Bursts {
+export function addAnnouncements(bursts: AnnouncementBursts, ips: readonly Ip[]): AnnouncementBursts {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: 0, dueMs: Infinity, ...bursts.get(ip), hasExtra: true })
   return next
@@ -43,12 +48,12 @@ export function addAnnouncements(bursts: Bursts, ips: readonly Ip[]): Bursts {
  * Takes the announcements that are due, first announcements before repetitions, until `trySend` refuses one.
  * `repeatMs` is the time between announcements after the burst; if absent, there are none.
  */
-export function takeDue(
-  bursts: Bursts,
+export function takeDueAnnouncements(
+  bursts: AnnouncementBursts,
   nowMs: number,
   repeatMs?: number,
   trySend: (ip: Ip) => boolean = () => true,
-): { readonly due: readonly Ip[]; readonly bursts: Bursts; readonly isLimited: boolean } {
+): { readonly due: readonly Ip[]; readonly bursts: AnnouncementBursts; readonly isLimited: boolean } {
   const due: Ip[] = []
   const next = new Map(bursts)
   for (const isFirst of [true, false]) {
@@ -69,7 +74,7 @@ export function takeDue(
 }
 
 /** Returns the time until the next announcement, or undefined if none is scheduled. */
-export function nextInMs(bursts: Bursts, nowMs: number): number | undefined {
+export function getNextBurstDelayMs(bursts: AnnouncementBursts, nowMs: number): number | undefined {
   if (bursts.size === 0) return undefined
   let firstMs = Number.POSITIVE_INFINITY
   for (const { dueMs, hasExtra } of bursts.values()) firstMs = Math.min(firstMs, hasExtra === true ? nowMs : dueMs)

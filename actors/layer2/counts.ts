@@ -13,7 +13,7 @@ export interface FrameCounts {
   readonly inquiries: ReadonlyMap<string, ProbeCounts>
   readonly requesters: Requesters
 }
-export type Counter = Exclude<keyof FrameCounts, "dropped" | "inquiries" | "requesters">
+export type FrameCounterName = Exclude<keyof FrameCounts, "dropped" | "inquiries" | "requesters">
 
 /**
  * The probes that one speaker has sent for `troupe diagnose`. An ARP probe has no sender address (RFC 5227 §2.1.1); an
@@ -45,7 +45,7 @@ export class FrameCounter {
     this.#onFirstCount = onFirstCount
   }
 
-  add(counter: Counter, ip: Ip): void {
+  add(counter: FrameCounterName, ip: Ip): void {
     this.#count(this.#counts[counter], ip)
   }
 
@@ -86,12 +86,12 @@ export class FrameCounter {
   }
 }
 
-export const noCounts: FrameCounts = emptyCounts()
+export const noFrameCounts: FrameCounts = emptyCounts()
 
 /** Maximum number of removed addresses whose totals are kept. */
 const maxDeparted = 4096
 
-const counters: readonly Counter[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
+const counters: readonly FrameCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
 
 /** The counts of all interfaces since the thread started. */
 export class FrameTotals {
@@ -136,7 +136,7 @@ export class FrameTotals {
   }
 
   /** Returns all totals, or those that changed since the last call with "changes". A few totals are always returned in full. */
-  report(scope: "all" | "changes"): Pick<Layer2Report, Counter | "dropped" | "isPartial"> {
+  report(scope: "all" | "changes"): Pick<Layer2Report, FrameCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
     const changed = scope === "changes" ? takeAll(this.#changed) : []
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
@@ -155,7 +155,10 @@ export class FrameTotals {
 const maxFullReport = 16
 
 /** Completes a partial report with the totals of the previous report. Modifies the records of `before`. */
-export function mergeReports(before: Layer2Report | undefined, { isPartial, ...report }: Layer2Report): Layer2Report {
+export function mergeFrameReports(
+  before: Layer2Report | undefined,
+  { isPartial, ...report }: Layer2Report,
+): Layer2Report {
   if (isPartial !== true || before === undefined) return report
   for (const counter of counters) {
     const totals: Record<string, number> = before[counter]

@@ -1,19 +1,19 @@
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { HandedOver } from "./messages.ts"
+import type { HandOverReply } from "./messages.ts"
 
 /** The actors that wait for the end of a hand-over, and the interfaces that have not finished it. */
 export interface PendingHandOver {
-  readonly waiters: readonly ActorRef<HandedOver>[]
+  readonly waiters: readonly ActorRef<HandOverReply>[]
   readonly waitingFor: ReadonlySet<string>
 }
 
 const maxWaiters = 16
 
 /** Adds an actor that waits until `interfaces` have finished their hand-overs. */
-export const addWaiter = (
+export const addHandOverWaiter = (
   before: PendingHandOver | undefined,
-  waiter: ActorRef<HandedOver>,
+  waiter: ActorRef<HandOverReply>,
   interfaces: Iterable<string>,
 ): PendingHandOver => ({
   waiters: [...(before?.waiters ?? []), waiter].slice(-maxWaiters),
@@ -21,11 +21,14 @@ export const addWaiter = (
 })
 
 /** Marks an interface as finished. This also applies to an interface that was removed or restarted. */
-export const finishInterface = (handing: PendingHandOver | undefined, name: string): PendingHandOver | undefined =>
+export const finishInterfaceHandOver = (
+  handing: PendingHandOver | undefined,
+  name: string,
+): PendingHandOver | undefined =>
   handing && { ...handing, waitingFor: new Set([...handing.waitingFor].filter((other) => other !== name)) }
 
 /** Notifies the waiting actors and returns undefined if all interfaces have finished. */
-export function replyIfDone(
+export function replyIfHandedOver(
   handing: PendingHandOver | undefined,
   context: Context<never>,
 ): PendingHandOver | undefined {

@@ -1,25 +1,32 @@
 import type { AnswerOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
-import { formatMac, sameBytes } from "../../protocols/ethernet/mac.ts"
-import { familyOf, type Ip } from "../../protocols/ip.ts"
+import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
+import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
-import { type Answer, answerOn, changedOverrides, includesInterface, applyOverrides } from "./answers.ts"
-import { addAnnouncements, restartBursts, type Bursts, updateBursts, nextInMs, takeDue } from "./bursts.ts"
+import { type AddressAnswer, decideAnswer, diffOverrides, includesInterface, applyOverrides } from "./answers.ts"
+import {
+  addAnnouncements,
+  restartBursts,
+  type AnnouncementBursts,
+  updateBursts,
+  getNextBurstDelayMs,
+  takeDueAnnouncements,
+} from "./bursts.ts"
 import { type FrameCounts, FrameCounter } from "./counts.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
 import { LinkActivity } from "./link-activity.ts"
 import type { NodeResources } from "./node-resources.ts"
-import { type Protocol, Responder } from "./responder.ts"
-import { watchedOn } from "./watch-of.ts"
-import { watchActor, type WatchMessage, type WatchReports, type WatchOutput } from "./watch.ts"
+import { type NeighborProtocol, Responder } from "./responder.ts"
+import { toRankedAddress } from "./watch-of.ts"
+import { livenessActor, type LivenessMessage, type LivenessActorReport, type LivenessOutput } from "./watch.ts"
 import { noOverrides } from "./overrides.ts"
 
 export interface InterfaceConfig {
-  readonly settings: InterfaceSettings
+  readonly settings: AnnouncementSettings
   readonly resources: NodeResources
-  readonly parent: ActorRef<InterfaceReport | WatchReports>
+  readonly parent: ActorRef<InterfaceReport | LivenessActorReport>
   /** The address table, shared by all interfaces. The parent changes it, and then sends `desired` with the changed addresses. */
   readonly table: ReadonlyMap<Ip, Layer2Address>
   readonly isOwnMac: (mac: string) => boolean
@@ -31,14 +38,14 @@ export type InterfaceReport =
   | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
 
 /** Per-interface settings from the speaker's flags. */
-export interface InterfaceSettings {
+export interface AnnouncementSettings {
   readonly receive?: "all-multicast" | "promiscuous"
   /** Interval of periodic announcements. If absent, only new addresses are announced. */
   readonly repeatMs?: number
 }
 
 /** The desired state of an interface, besides the table. */
-export interface InterfaceDesired {
+export interface InterfaceDesiredState {
   readonly kind: "desired"
   readonly link: NetworkInterface
   readonly arp: boolean
@@ -51,8 +58,8 @@ export interface InterfaceDesired {
   readonly taken: ReadonlySet<Ip> | undefined
 }
 export type InterfaceMessage =
-  | InterfaceDesired
-  | WatchOutput
+  | InterfaceDesiredState
+  | LivenessOutput
   | { readonly kind: "watch-started" }
   | { readonly kind: "watch-late" }
   | { readonly kind: "burst" }
@@ -67,21 +74,21 @@ export interface InterfaceState {
   readonly config: InterfaceConfig
   readonly frameCounter: FrameCounter
   readonly activity: LinkActivity
-  readonly desired: InterfaceDesired | undefined
+  readonly desired: InterfaceDesiredState | undefined
   /** The active answers from the table. */
-  readonly answers: Map<Ip, Answer>
+  readonly answers: Map<Ip, AddressAnswer>
   /** Changed answers. They take effect when the watch has seen the change. Undefined: the watch is up to date. */
-  readonly waiting: Map<Ip, Answer> | undefined
+  readonly waiting: Map<Ip, AddressAnswer> | undefined
   /** The addresses that the watch tracks. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
-  readonly watch: ActorRef<WatchMessage> | undefined
+  readonly watch: ActorRef<LivenessMessage> | undefined
   readonly generation: number
   readonly overrides: AnswerOverrides
-  readonly responders: Readonly<Partial<Record<Protocol, Responder>>>
+  readonly responders: Readonly<Partial<Record<NeighborProtocol, Responder>>>
   /** The addresses that this interface announces. Their protocol has an open socket. */
   readonly announced: Set<Ip>
-  readonly bursts: Bursts
+  readonly bursts: AnnouncementBursts
   /** The interface name to report when all hand-overs have ended. Absent if the parent is not waiting. */
   readonly handingOver?: string
 }
@@ -154,7 +161,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
 }
 
 /** Passes a table change to the watch first, so that an address that another node holds is never announced. */
-function desired(before: InterfaceState, message: InterfaceDesired, context: Self): InterfaceState {
+function desired(before: InterfaceState, message: InterfaceDesiredState, context: Self): InterfaceState {
   const { config, watched, answers } = before
   const { link, taken } = message
   const livenessConfig = message.watch === "frozen" ? undefined : message.watch
@@ -162,13 +169,14 @@ function desired(before: InterfaceState, message: InterfaceDesired, context: Sel
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
-  const waiting = before.waiting ?? new Map<Ip, Answer>()
+  const waiting = before.waiting ?? new Map<Ip, AddressAnswer>()
   for (const ip of changed) {
     const address = config.table.get(ip)
-    const answer = answerOn(link.name, address)
+    const answer = decideAnswer(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
-    if (livenessConfig !== undefined && watchedOn(message, livenessConfig, ip, address) !== undefined) watched.add(ip)
+    if (livenessConfig !== undefined && toRankedAddress(message, livenessConfig, ip, address) !== undefined)
+      watched.add(ip)
     else watched.delete(ip)
   }
   if (changed.length === 0) before.responders.ndp?.retryGroups()
@@ -198,7 +206,7 @@ function desired(before: InterfaceState, message: InterfaceDesired, context: Sel
 }
 
 /** The settings by which `watchedOn` selects addresses, as a comparable value. */
-const selectionOf = ({ arp, ndp, watch }: InterfaceDesired): string =>
+const selectionOf = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
 /** Activates the waiting answers. */
@@ -211,10 +219,10 @@ function commit(state: InterfaceState, overrides: AnswerOverrides, context: Self
 function spawnWatch(
   { config: { parent, isOwnMac, resources }, activity }: InterfaceState,
   context: Self,
-): ActorRef<WatchMessage> {
+): ActorRef<LivenessMessage> {
   return context.spawn({
     id: "watch",
-    actor: watchActor,
+    actor: livenessActor,
     config: { parent: context.self, reporter: parent, activity, resources, isOwnMac },
     started: () => ({ kind: "watch-started" }),
   })
@@ -227,7 +235,7 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
-    (ip) => watchedOn(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
+    (ip) => toRankedAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
   const mac = formatMac(link.mac)
   context.send(watch, {
@@ -257,7 +265,7 @@ function inheritedOverrides(
 
 function onOverrides(
   state: InterfaceState,
-  { generation, overrides }: Extract<WatchOutput, { kind: "overrides" }>,
+  { generation, overrides }: Extract<LivenessOutput, { kind: "overrides" }>,
   context: Self,
 ): InterfaceState {
   if (state.watch === undefined) return state
@@ -295,9 +303,9 @@ function reconcile(
   const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, overrides) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
-  const all = hasSameSockets ? [] : [...answers.keys(), ...changedOverrides(noOverrides, overrides)]
+  const all = hasSameSockets ? [] : [...answers.keys(), ...diffOverrides(noOverrides, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
-  for (const ip of new Set([...changed, ...changedOverrides(state.overrides, overrides), ...all])) {
+  for (const ip of new Set([...changed, ...diffOverrides(state.overrides, overrides), ...all])) {
     const protocol = protocolOf(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
@@ -322,21 +330,21 @@ function reportHandOverEnd(state: InterfaceState, context: Self): InterfaceState
   return { ...rest, waiting, overrides }
 }
 
-const protocolOf = (ip: Ip): Protocol => (familyOf(ip) === "ipv4" ? "arp" : "ndp")
+const protocolOf = (ip: Ip): NeighborProtocol => (getIpFamily(ip) === "ipv4" ? "arp" : "ndp")
 
 /**
  * Returns the current responder if it matches the link, or a new one. Returns undefined if the protocol is off or its
  * socket cannot be opened.
  */
 function responderFor(
-  protocol: Protocol,
+  protocol: NeighborProtocol,
   state: InterfaceState,
-  desired: InterfaceDesired,
+  desired: InterfaceDesiredState,
   context: Self,
 ): Responder | undefined {
   const { link } = desired
   const present = state.responders[protocol]
-  const fits = present?.open === true && present.index === link.index && sameBytes(present.mac, link.mac)
+  const fits = present?.open === true && present.index === link.index && areBytesEqual(present.mac, link.mac)
   if (!desired[protocol] || !fits) present?.stop()
   if (!desired[protocol]) return undefined
   const { environment, log } = context
@@ -359,10 +367,10 @@ function responderFor(
 
 function announce(state: InterfaceState, context: Self): InterfaceState {
   const nowMs = context.environment.clock.monotonicMs()
-  const { bursts, isLimited } = takeDue(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
+  const { bursts, isLimited } = takeDueAnnouncements(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
     tryAnnounce(state, ip),
   )
-  const waitMs = isLimited ? limitRetryMs : nextInMs(bursts, context.environment.clock.monotonicMs())
+  const waitMs = isLimited ? limitRetryMs : getNextBurstDelayMs(bursts, context.environment.clock.monotonicMs())
   if (waitMs === undefined) context.timers.cancel("burst")
   else context.timers.set("burst", waitMs, { kind: "burst" })
   return { ...state, bursts }

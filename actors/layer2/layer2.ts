@@ -3,31 +3,31 @@ import { memoize } from "../../common/collections.ts"
 import { noLivenessCounts } from "../../cluster/liveness/state.ts"
 import type { GossipKeys } from "../../cluster/messages.ts"
 import { deriveKeys } from "../../protocols/heartbeat/frame.ts"
-import { sameBytes } from "../../protocols/ethernet/mac.ts"
+import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { Replica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Cancel } from "../../supervision/environment.ts"
 import { listRequesters } from "./requesters.ts"
-import { noCounts, FrameTotals } from "./counts.ts"
-import { replyIfDone, addWaiter, finishInterface } from "./handing-over.ts"
-import { interfaceActor, type InterfaceMessage, type InterfaceReport, type InterfaceSettings } from "./interface.ts"
+import { noFrameCounts, FrameTotals } from "./counts.ts"
+import { replyIfHandedOver, addHandOverWaiter, finishInterfaceHandOver } from "./handing-over.ts"
+import { interfaceActor, type InterfaceMessage, type InterfaceReport, type AnnouncementSettings } from "./interface.ts"
 import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
 import {
-  linksOf,
-  macsOf,
+  summarizeLinks,
+  listAnsweringMacs,
   macTextOf,
-  mastersOf,
+  mapInterfaceMasters,
   mergeMonitoredNodes,
   buildLayer2Report,
   withMonitoredNodes,
 } from "./report.ts"
 import { NodeResources } from "./node-resources.ts"
-import { compilePattern, type InterfacePattern, decideInterfaceUse, type NamePattern } from "./selection.ts"
+import { compileInterfacePattern, type InterfacePattern, decideInterfaceUse, type NamePattern } from "./selection.ts"
 import { countRequests } from "./request-counts.ts"
 import type { ActiveInterface, Layer2State } from "./state.ts"
-import type { WatchReports } from "./watch.ts"
+import type { LivenessActorReport } from "./watch.ts"
 import { sumLivenessCounts } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
@@ -48,7 +48,7 @@ export interface Layer2Config {
 export type Layer2Message =
   | Layer2Command
   | InterfaceReport
-  | WatchReports
+  | LivenessActorReport
   | GossipKeys
   | { readonly kind: "links-changed" }
   | { readonly kind: "scan" }
@@ -125,8 +125,8 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       case "await-hand-over": {
         const { answering } = state
         for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })
-        const handingOver = addWaiter(state.handingOver, message.replyTo, answering.keys())
-        return { ...state, handingOver: replyIfDone(handingOver, context) }
+        const handingOver = addHandOverWaiter(state.handingOver, message.replyTo, answering.keys())
+        return { ...state, handingOver: replyIfHandedOver(handingOver, context) }
       }
       case "get-request-counts": {
         const { addresses, replyTo } = message
@@ -150,7 +150,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         // A watch reports once more when it ends. If nothing is watched there any more, the report is out of date.
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
-        state.totals.add({ ...noCounts, dropped: message.dropped })
+        state.totals.add({ ...noFrameCounts, dropped: message.dropped })
         return reportSoon(
           { ...state, watchReports, livenessTotals: sumLivenessCounts(state.livenessTotals, message.counts) },
           context,
@@ -176,12 +176,12 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
 }
 
 function compileOrThrow(field: InterfacePattern, pattern: string | undefined): NamePattern | undefined {
-  const result = compilePattern(field, pattern)
+  const result = compileInterfacePattern(field, pattern)
   if (!result.ok) throw new Error(`${result.error.field}: ${result.error.message}`)
   return result.value
 }
 
-function settingsOf(config: Layer2Config): (name: string) => InterfaceSettings {
+function settingsOf(config: Layer2Config): (name: string) => AnnouncementSettings {
   const promiscuous = compileOrThrow("promiscuousInterfaces", config.promiscuousInterfaces)
   const allMulticast = compileOrThrow("allMulticastInterfaces", config.allMulticastInterfaces)
   const repeat = config.repeatSeconds === undefined ? {} : { repeatMs: config.repeatSeconds * 1000 }
@@ -204,7 +204,7 @@ function publishNodes(state: Layer2State, context: Self): Layer2State {
 
 const onHandedOver = (state: Layer2State, name: string, context: Self): Layer2State => ({
   ...state,
-  handingOver: replyIfDone(finishInterface(state.handingOver, name), context),
+  handingOver: replyIfHandedOver(finishInterfaceHandOver(state.handingOver, name), context),
 })
 
 function watchLinks(context: Self): Cancel | undefined {
@@ -287,18 +287,18 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
   const down = judged.filter(({ link, use }) => use.present && !link.up && !link.hasMaster).map(({ link }) => link)
   const handed = [...state.answering.keys()]
     .filter((name) => !names.has(name))
-    .reduce(finishInterface, state.handingOver)
-  const macs = macsOf(answering)
+    .reduce(finishInterfaceHandOver, state.handingOver)
+  const macs = listAnsweringMacs(answering)
   const next = {
     ...state,
     scannedMs,
-    masters: mastersOf(judged.map(({ link }) => link)),
+    masters: mapInterfaceMasters(judged.map(({ link }) => link)),
     present,
     down,
     answering,
     macs,
     watchReports,
-    handingOver: replyIfDone(handed, context),
+    handingOver: replyIfHandedOver(handed, context),
   }
   state.ownMacs.clear()
   // A bond in the mode balance-alb puts the MACs of its ports into ARP replies.
@@ -306,7 +306,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
   for (const [name, now] of answering) {
     if (mode === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }
-  const same = isDeepStrictEqual(linksOf(next), linksOf(state))
+  const same = isDeepStrictEqual(summarizeLinks(next), summarizeLinks(state))
   // Elections depend on these facts, so they are reported at once.
   return same ? next : report(next, context)
 }
@@ -334,7 +334,7 @@ function isSameUse(before: ActiveInterface | undefined, now: ActiveInterface): b
   if (before === undefined) return false
   const { link, arp, ndp } = before
   if (link === now.link) return true
-  return link.index === now.link.index && sameBytes(link.mac, now.link.mac) && arp === now.arp && ndp === now.ndp
+  return link.index === now.link.index && areBytesEqual(link.mac, now.link.mac) && arp === now.arp && ndp === now.ndp
 }
 
 function addSubscriber(state: Layer2State, subscriber: ActorRef<Layer2Report>, context: Self): Layer2State {

@@ -19,7 +19,7 @@ export type Layer2Command =
   /** This speaker is about to stop. It keeps answering, but no longer defends its addresses. */
   | { readonly kind: "leaving" }
   /** Requests `handed-over` once this node has stopped answering for all addresses that it has lost. */
-  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<HandedOver> }
+  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<HandOverReply> }
   /** Queries the requests received for these addresses, for `troupe diagnose`. */
   | {
       readonly kind: "get-request-counts"
@@ -49,7 +49,7 @@ export interface RequestCountsReply {
 }
 
 /** The reply to `await-hand-over`. */
-export interface HandedOver {
+export interface HandOverReply {
   readonly kind: "handed-over"
 }
 

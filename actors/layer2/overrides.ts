@@ -1,5 +1,5 @@
 import type { AnswerOverrides, LivenessCounts } from "../../cluster/liveness/state.ts"
-import { causes } from "../../protocols/heartbeat/message.ts"
+import { failureCauses } from "../../protocols/heartbeat/message.ts"
 
 /** The overrides of an interface that follows the election. */
 export const noOverrides: AnswerOverrides = { taken: new Set(), yielded: new Set() }
@@ -7,7 +7,7 @@ export const noOverrides: AnswerOverrides = { taken: new Set(), yielded: new Set
 /** Returns the sum of two sets of counts. */
 export function sumLivenessCounts(a: LivenessCounts, { takeovers: added, ...b }: LivenessCounts): LivenessCounts {
   const sum = { ...a, takeovers: { ...a.takeovers } }
-  for (const cause of causes)
+  for (const cause of failureCauses)
     if (added[cause] !== undefined) sum.takeovers[cause] = (a.takeovers[cause] ?? 0) + added[cause]
   for (const name of Object.keys(b) as (keyof typeof b)[]) sum[name] += b[name]
   return sum

@@ -4,35 +4,35 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { MonitoredNodesReport, Layer2Report } from "./messages.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Layer2State } from "./state.ts"
-import { subnetsOf, subnetsOfLink } from "./subnets.ts"
+import { collectSubnets, subnetsOfLink } from "./subnets.ts"
 import type { InterfaceNodesReport } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. Cached, because each scan needs it. */
 export const macTextOf = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
 /** Returns the MACs of interfaces with a subnet first, then by age: the node meta has room for only 16. */
-export function macsOf(answering: Layer2State["answering"]): readonly string[] {
+export function listAnsweringMacs(answering: Layer2State["answering"]): readonly string[] {
   const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
   const addressed = links.filter((link) => subnetsOfLink(link).length > 0)
   return [...new Set([...addressed, ...links].map(macTextOf))]
 }
 
 /** Returns the part of the report on which elections depend. */
-export const linksOf = (
+export const summarizeLinks = (
   state: Layer2State,
 ): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down"> => ({
   interfaces: state.present,
   ...(state.masters.size > 0 && { masters: state.masters }),
   macs: state.macs,
   ...(state.down.length > 0 && { down: downLinksOf(state) }),
-  subnets: subnetsOf(state.answering.values().map(({ link }) => link)),
+  subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
 })
 
 function downLinksOf({ down, answering }: Layer2State): NonNullable<Layer2Report["down"]> {
-  const up = new Set(subnetsOf(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix))
+  const up = new Set(collectSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix))
   return {
     interfaces: down.map(({ name }) => name),
-    subnets: subnetsOf(down).list.filter(({ prefix }) => !up.has(prefix)),
+    subnets: collectSubnets(down).list.filter(({ prefix }) => !up.has(prefix)),
   }
 }
 
@@ -63,7 +63,7 @@ export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"):
   const silentLeaders = unreachableAddresses(watchReports)
   return {
     kind: "layer2-report",
-    ...linksOf(state),
+    ...summarizeLinks(state),
     ...totals.report(scope),
     ...(livenessConfig === undefined
       ? {}
@@ -100,7 +100,7 @@ function unreachableAddresses(watchReports: Layer2State["watchReports"]): Readon
 }
 
 /** Maps the name of each port of a bridge, bond or VRF to the name of its master. */
-export function mastersOf(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
+export function mapInterfaceMasters(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
   const names = new Map(links.map(({ index, name }) => [index, name]))
   return new Map(
     links.flatMap(({ name, masterIndex }) =>

@@ -1,12 +1,12 @@
 import { NameIndex, takeAll } from "../../common/collections.ts"
-import { gratuitousFrames } from "../../protocols/arp/gratuitous.ts"
-import { respond as respondToArp } from "../../protocols/arp/respond.ts"
+import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
+import { respondToArp } from "../../protocols/arp/respond.ts"
 import type { ResponderTable } from "../../protocols/ethernet/answers.ts"
 import { formatMac, isGroupMac } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { unsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
-import { groupMac, solicitedNodeGroup } from "../../protocols/ndp/groups.ts"
-import { respond as respondToNdp } from "../../protocols/ndp/respond.ts"
+import { buildUnsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
+import { toMulticastMac, getSolicitedNodeGroup } from "../../protocols/ndp/groups.ts"
+import { respondToNdp } from "../../protocols/ndp/respond.ts"
 import { carriesNonce } from "../../protocols/ndp/solicitation.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type {
@@ -26,7 +26,7 @@ const protocols = {
     label: "ARP",
     frames: "arp",
     respond: respondToArp,
-    announcement: gratuitousFrames,
+    announcement: buildGratuitousArpFrames,
     ignoreOp: "arpRequestIgnore",
     replyOp: "arpReply",
     isInquiry: (_: Uint8Array, senderIp: Ip) => senderIp === "0.0.0.0",
@@ -36,14 +36,14 @@ const protocols = {
     label: "NDP",
     frames: "neighbour-solicitation",
     respond: respondToNdp,
-    announcement: (mac: Uint8Array, ip: Ip) => [unsolicitedFrame(mac, ip)],
+    announcement: (mac: Uint8Array, ip: Ip) => [buildUnsolicitedFrame(mac, ip)],
     ignoreOp: "ndpRequestIgnore",
     replyOp: "ndpReply",
     isInquiry: carriesNonce,
     senderKey: "senderLLAddr",
   },
 } as const
-export type Protocol = keyof typeof protocols
+export type NeighborProtocol = keyof typeof protocols
 
 export interface ResponderSetup {
   readonly environment: Environment
@@ -75,7 +75,7 @@ export class Responder {
   answers: ResponderTable = new Map()
   readonly #name: string
   readonly #macText: string
-  readonly #protocol: (typeof protocols)[Protocol]
+  readonly #protocol: (typeof protocols)[NeighborProtocol]
   readonly #setup: ResponderSetup
   /** The addresses that need each solicited-node group. */
   readonly #listeners = new NameIndex<Ip>()
@@ -83,7 +83,7 @@ export class Responder {
   #socket: PacketSocket | undefined
   #errorLoggedMs = Number.NEGATIVE_INFINITY
 
-  constructor(protocol: Protocol, link: NetworkInterface, setup: ResponderSetup) {
+  constructor(protocol: NeighborProtocol, link: NetworkInterface, setup: ResponderSetup) {
     this.index = link.index
     this.mac = link.mac
     this.#name = link.name
@@ -124,12 +124,13 @@ export class Responder {
 
   /** Joins or leaves the solicited-node group of an address (RFC 4861 §7.2.2). Addresses may share a group. */
   setListening(ip: Ip, isListening: boolean): void {
-    const group = solicitedNodeGroup(ip)
+    const group = getSolicitedNodeGroup(ip)
     const wasNeeded = this.#listeners.get(group).length > 0
     this.#listeners.update(ip, [group], isListening ? [group] : [])
     const isNeeded = this.#listeners.get(group).length > 0
     if (isNeeded && !wasNeeded) this.#join(group)
-    else if (wasNeeded && !isNeeded && !this.#failedGroups.delete(group)) this.#socket?.leaveGroup(groupMac(group))
+    else if (wasNeeded && !isNeeded && !this.#failedGroups.delete(group))
+      this.#socket?.leaveGroup(toMulticastMac(group))
   }
 
   /** Tries again to join the groups that the kernel refused. */
@@ -138,7 +139,7 @@ export class Responder {
   }
 
   #join(group: Ip): void {
-    const joined = this.#socket?.joinGroup(groupMac(group))
+    const joined = this.#socket?.joinGroup(toMulticastMac(group))
     if (joined === undefined || joined.ok) return
     this.#failedGroups.add(group)
     const [ip] = this.#listeners.get(group)

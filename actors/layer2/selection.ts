@@ -1,5 +1,5 @@
 import { RE2JS } from "re2js"
-import { familyOf, parseIp } from "../../protocols/ip.ts"
+import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Verdict } from "../../decisions/verdict.ts"
@@ -49,7 +49,7 @@ export function decideInterfaceUse(
 /** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6) that has passed duplicate address detection. */
 function isUsableLinkLocal({ address, tentative }: NetworkInterface["addresses"][number]): boolean {
   const ip = parseIp(address)
-  return ip !== undefined && !tentative && familyOf(ip) === "ipv6" && /^fe[89ab]/.test(ip)
+  return ip !== undefined && !tentative && getIpFamily(ip) === "ipv6" && /^fe[89ab]/.test(ip)
 }
 
 /** A compiled regular expression for interface names. */
@@ -66,7 +66,7 @@ export interface PatternError {
  * Compiles an unanchored regular expression in Go's syntax for interface names. The value is undefined for an empty
  * pattern, which matches no name.
  */
-export function compilePattern(
+export function compileInterfacePattern(
   field: InterfacePattern,
   pattern: string | undefined,
 ): Result<NamePattern | undefined, PatternError> {

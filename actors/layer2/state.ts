@@ -5,7 +5,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
 import type { FrameTotals } from "./counts.ts"
 import type { PendingHandOver } from "./handing-over.ts"
-import type { InterfaceMessage, InterfaceSettings } from "./interface.ts"
+import type { InterfaceMessage, AnnouncementSettings } from "./interface.ts"
 import type {
   Layer2Address,
   Layer2Event,
@@ -16,7 +16,7 @@ import type {
 } from "./messages.ts"
 import type { InterfaceUse } from "./selection.ts"
 import type { NodeResources } from "./node-resources.ts"
-import type { WatchCounted } from "./watch.ts"
+import type { LivenessCountsReport } from "./watch.ts"
 
 /** An interface that answers ARP or NDP, and its actor. */
 export interface ActiveInterface {
@@ -30,7 +30,7 @@ export interface ActiveInterface {
 export interface Layer2State {
   readonly useOf: (link: NetworkInterface) => InterfaceUse
   readonly resources: NodeResources
-  readonly settingsOf: (name: string) => InterfaceSettings
+  readonly settingsOf: (name: string) => AnnouncementSettings
   readonly stopWatching: Cancel | undefined
   readonly table: Replica<Layer2Header, Ip, Layer2Address>
   /** Addresses that the previous thread had taken over. Kept until the next change of the table. */
@@ -46,13 +46,13 @@ export interface Layer2State {
   readonly present: readonly string[]
   readonly masters: ReadonlyMap<string, string>
   readonly answering: ReadonlyMap<string, ActiveInterface>
-  /** The MACs of the answering interfaces, in the order of `macsOf`. */
+  /** The MACs of the answering interfaces, in the order of `listAnsweringMacs`. */
   readonly macs: readonly string[]
   readonly scannedMs: number
   readonly totals: FrameTotals
   readonly livenessTotals: LivenessCounts
   /** The last report of each interface's watch. */
-  readonly watchReports: ReadonlyMap<string, Pick<WatchCounted, "overrides" | "reachability" | "heartbeats">>
+  readonly watchReports: ReadonlyMap<string, Pick<LivenessCountsReport, "overrides" | "reachability" | "heartbeats">>
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2Report>[]
   readonly eventSubscriber: ActorRef<Layer2Event> | undefined

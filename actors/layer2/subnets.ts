@@ -1,25 +1,25 @@
-import { interfaceTag, type MetaSubnets } from "../../cluster/node-meta.ts"
+import { hashInterfaceName, type MetaSubnets } from "../../cluster/node-meta.ts"
 import { memoize } from "../../common/collections.ts"
-import { familyOf, parseIp } from "../../protocols/ip.ts"
-import { bitsOf, type Prefix, prefixAround } from "../../protocols/prefix.ts"
+import { getIpFamily, parseIp } from "../../protocols/ip.ts"
+import { getAddressBits, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 
 /**
  * Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128).
  */
-export function subnetsOf(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): MetaSubnets {
+export function collectSubnets(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): MetaSubnets {
   return { list: [...links].flatMap(subnetsOfLink), complete: true }
 }
 
 /** Returns the subnets of one interface. */
 export const subnetsOfLink = memoize(({ name, addresses }: Pick<NetworkInterface, "name" | "addresses">) => {
   const prefixes = new Set(addresses.flatMap((address) => subnetOf(address)?.text ?? []))
-  return [...prefixes].sort().map((prefix) => ({ interface: interfaceTag(name), prefix }))
+  return [...prefixes].sort().map((prefix) => ({ interface: hashInterfaceName(name), prefix }))
 })
 
 function subnetOf({ address, prefixLength }: NetworkInterface["addresses"][number]): Prefix | undefined {
   const ip = parseIp(address)
-  if (ip === undefined || prefixLength >= bitsOf(familyOf(ip))) return undefined
-  const prefix = prefixAround(ip, prefixLength)
+  if (ip === undefined || prefixLength >= getAddressBits(getIpFamily(ip))) return undefined
+  const prefix = toEnclosingPrefix(ip, prefixLength)
   return prefix.text === "fe80::/64" || prefix.text === "169.254.0.0/16" ? undefined : prefix
 }

@@ -1,18 +1,18 @@
 import type { RankedAddress } from "../../cluster/liveness/state.ts"
-import { familyOf, type Ip } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import { includesInterface } from "./answers.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
 
 /** Converts a table entry for the watch of one interface. Returns undefined if the watch ignores the address. */
-export function watchedOn(
+export function toRankedAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
   livenessConfig: LivenessConfig,
   ip: Ip,
   address: Layer2Address | undefined,
 ): RankedAddress | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
-  if (!(familyOf(ip) === "ipv4" ? arp : ndp)) return undefined
+  if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
   // Without gossip, this node cannot tell a conflict from another speaker.
   if (role === "own" && livenessConfig.gossip === undefined) return undefined

@@ -1,14 +1,14 @@
 import type { AddressClaim } from "../../cluster/liveness/state.ts"
-import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac, isGroupMac, parseMac } from "../../protocols/ethernet/mac.ts"
-import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
-import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
-import { allNodes, groupMac } from "../../protocols/ndp/groups.ts"
-import { prefixAround, prefixContains } from "../../protocols/prefix.ts"
+import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
+import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts"
+import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { NetworkInterface, PacketFilter, PacketPort, PacketSocket } from "../../supervision/environment.ts"
 
-export interface WatchHandlers {
+export interface LivenessSocketHandlers {
   onClaim(claim: AddressClaim): void
   /** The bytes are valid only during the call. */
   onHeartbeat(frame: Uint8Array): void
@@ -21,7 +21,7 @@ export interface WatchHandlers {
 const harmless: ReadonlySet<string> = new Set(["ether-type", "operation", "not-gratuitous", "probe"])
 
 /** The sockets of one interface for heartbeats and for the ARP and NDP claims of other hosts. */
-export class WatchSockets {
+export class LivenessSockets {
   /** May be replaced as long as index and MAC stay the same. */
   link: NetworkInterface
   /** False if a socket could not be opened. The error has been logged. */
@@ -32,7 +32,7 @@ export class WatchSockets {
     { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
     packets: PacketPort,
     log: Log,
-    handlers: WatchHandlers,
+    handlers: LivenessSocketHandlers,
   ) {
     this.link = link
     const open = (frames: PacketFilter["frames"], frame: (bytes: Uint8Array) => void) => {
@@ -53,7 +53,7 @@ export class WatchSockets {
     open("heartbeat", (bytes) => handlers.onHeartbeat(bytes))
     if (arp) open("arp-claim", (bytes) => onClaim(decodeArpClaim(bytes)))
     if (ndp) open("neighbour-advertisement", (bytes) => onClaim(decodeAdvertisementClaim(bytes)))
-    this.#sockets.get("neighbour-advertisement")?.joinGroup(groupMac(allNodes))
+    this.#sockets.get("neighbour-advertisement")?.joinGroup(toMulticastMac(allNodesMulticast))
   }
 
   /** A frame that cannot be sent counts as lost. */
@@ -65,10 +65,10 @@ export class WatchSockets {
   resolve(target: Ip, mac: string | undefined): boolean {
     const request = { mac: this.link.mac, target, to: mac === undefined ? undefined : parseMac(mac) }
     const senderIp = this.#sourceFor(target)
-    if (familyOf(target) === "ipv4")
-      return this.#sockets.get("arp-claim")?.send(arpRequestFrame({ ...request, senderIp })).ok === true
+    if (getIpFamily(target) === "ipv4")
+      return this.#sockets.get("arp-claim")?.send(buildArpRequestFrame({ ...request, senderIp })).ok === true
     const socket = this.#sockets.get("neighbour-advertisement")
-    return senderIp !== undefined && socket?.send(solicitationFrame({ ...request, senderIp })).ok === true
+    return senderIp !== undefined && socket?.send(buildSolicitationFrame({ ...request, senderIp })).ok === true
   }
 
   close(): void {
@@ -80,10 +80,12 @@ export class WatchSockets {
   #sourceFor(target: Ip): Ip | undefined {
     const candidates = this.link.addresses.flatMap(({ address, prefixLength, tentative }) => {
       const ip = parseIp(address)
-      return ip === undefined || tentative || familyOf(ip) !== familyOf(target) ? [] : [{ ip, prefixLength }]
+      return ip === undefined || tentative || getIpFamily(ip) !== getIpFamily(target) ? [] : [{ ip, prefixLength }]
     })
-    if (familyOf(target) === "ipv6") return candidates.find(({ ip }) => /^fe[89ab]/.test(ip))?.ip
-    const onLink = candidates.find(({ ip, prefixLength }) => prefixContains(prefixAround(ip, prefixLength), target))
+    if (getIpFamily(target) === "ipv6") return candidates.find(({ ip }) => /^fe[89ab]/.test(ip))?.ip
+    const onLink = candidates.find(({ ip, prefixLength }) =>
+      prefixContains(toEnclosingPrefix(ip, prefixLength), target),
+    )
     return (onLink ?? candidates[0])?.ip
   }
 }

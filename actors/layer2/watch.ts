@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ReachabilityResult } from "../../cluster/liveness/reachability.ts"
-import { type HeartbeatStatus, Segment } from "../../cluster/liveness/segment.ts"
+import { type HeartbeatStatus, SegmentLiveness } from "../../cluster/liveness/segment.ts"
 import type {
   AnswerOverrides,
   AddressClaim,
@@ -21,11 +21,11 @@ import { logLivenessEvent } from "./log-event.ts"
 import type { Layer2Event } from "./messages.ts"
 import type { LinkActivity } from "./link-activity.ts"
 import type { NodeResources } from "./node-resources.ts"
-import { WatchSockets } from "./watch-sockets.ts"
+import { LivenessSockets } from "./watch-sockets.ts"
 
-export interface WatchConfig {
-  readonly parent: ActorRef<WatchOutput>
-  readonly reporter: ActorRef<WatchReports>
+export interface LivenessActorConfig {
+  readonly parent: ActorRef<LivenessOutput>
+  readonly reporter: ActorRef<LivenessActorReport>
   readonly activity: LinkActivity
   readonly resources: NodeResources
   /** Returns true for the MAC of any interface of this node. */
@@ -33,16 +33,16 @@ export interface WatchConfig {
 }
 
 /** Messages to the root actor of the layer 2 thread. */
-export type WatchReports = Layer2Event | WatchCounted | InterfaceNodesReport
+export type LivenessActorReport = Layer2Event | LivenessCountsReport | InterfaceNodesReport
 
 /** Messages to the interface actor. */
-export type WatchOutput =
+export type LivenessOutput =
   /** Sent in reply to the `desired` message of that generation, and after each change. */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: AnswerOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 /** The counters and the state of one watch. */
-export interface WatchCounted {
+export interface LivenessCountsReport {
   readonly kind: "liveness-counted"
   readonly name: string
   /** Since the previous message. */
@@ -62,7 +62,7 @@ export interface InterfaceNodesReport {
 }
 
 /** The desired state of a watch. `generation` is repeated in the reply. */
-export interface WatchDesired {
+export interface LivenessDesiredState {
   readonly kind: "desired"
   readonly generation: number
   readonly link: NetworkInterface
@@ -75,8 +75,8 @@ export interface WatchDesired {
   readonly adopt: AnswerOverrides
 }
 
-export type WatchMessage =
-  | WatchDesired
+export type LivenessMessage =
+  | LivenessDesiredState
   | { readonly kind: "count" }
   | { readonly kind: "flush" }
   | { readonly kind: "failed"; readonly error: Error }
@@ -88,13 +88,13 @@ const countIntervalMs = 10_000
 /** Events are logged in batches, so that a thousand log lines do not delay the announcements. */
 const eventBatchSize = 64
 
-/** Connects a `Segment` to the sockets and the clock of one interface. Frames and timers bypass the mailbox. */
+/** Connects a `SegmentLiveness` to the sockets and the clock of one interface. Frames and timers bypass the mailbox. */
 class Watch implements SegmentHost {
-  readonly #config: WatchConfig
-  readonly #context: Context<WatchMessage>
-  readonly #segment: Segment
-  #current: WatchDesired | undefined
-  #sockets: WatchSockets | undefined
+  readonly #config: LivenessActorConfig
+  readonly #context: Context<LivenessMessage>
+  readonly #segment: SegmentLiveness
+  #current: LivenessDesiredState | undefined
+  #sockets: LivenessSockets | undefined
   #timer: { readonly dueMs: number; readonly cancel: Cancel } | undefined
   /** Open port probes. Node's event loop has to run while there are any. */
   #connections = 0
@@ -107,15 +107,19 @@ class Watch implements SegmentHost {
   #isFlushQueued = false
   #isStopped = false
 
-  constructor(config: WatchConfig, context: Context<WatchMessage>) {
+  constructor(config: LivenessActorConfig, context: Context<LivenessMessage>) {
     this.#config = config
     this.#context = context
     const { clock, random } = context.environment
-    this.#segment = new Segment(this, { session: random.u32(), clockOffsetMs: clock.wallMs() - clock.monotonicMs() })
+    this.#segment = new SegmentLiveness(this, {
+      session: random.u32(),
+      clockOffsetMs: clock.wallMs() - clock.monotonicMs(),
+    })
   }
 
-  update(next: WatchDesired): void {
-    const socketKey = (each?: WatchDesired) => [each?.link.index, each?.desired.mac, each?.arp, each?.ndp].join()
+  update(next: LivenessDesiredState): void {
+    const socketKey = (each?: LivenessDesiredState) =>
+      [each?.link.index, each?.desired.mac, each?.arp, each?.ndp].join()
     const before = this.#current
     this.#current = next
     if (this.#sockets?.isOpen === true && socketKey(before) === socketKey(next)) this.#sockets.link = next.link
@@ -244,10 +248,10 @@ class Watch implements SegmentHost {
     this.#countWithin(reason === "unauthenticated-heartbeat" ? countIntervalMs : countSoonMs)
   }
 
-  #openSockets(on: WatchDesired): void {
+  #openSockets(on: LivenessDesiredState): void {
     const { environment, log } = this.#context
     this.#sockets?.close()
-    this.#sockets = new WatchSockets(on, environment.packets, log, {
+    this.#sockets = new LivenessSockets(on, environment.packets, log, {
       onClaim: (claim) => this.#supervised(() => this.#onClaim(claim)),
       onHeartbeat: (frame) => this.#supervised(() => this.#onHeartbeat(frame)),
       onBatchEnd: () => this.#schedule(),
@@ -324,7 +328,7 @@ class Watch implements SegmentHost {
 }
 
 /** Runs `cluster/liveness` on one interface. */
-export const watchActor: Actor<WatchConfig, Watch, WatchMessage> = {
+export const livenessActor: Actor<LivenessActorConfig, Watch, LivenessMessage> = {
   kind: "watch",
   start: (config, context) => new Watch(config, context),
   receive(watch, message) {

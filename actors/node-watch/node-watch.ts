@@ -4,7 +4,7 @@ import {
   nodeProbeTimeoutMs,
   applyProbeResults,
   applyHeartbeats,
-  nextProbeRound,
+  planProbeRound,
   type NodeWatch,
   initialNodeWatch,
   type ProbeRound,
@@ -102,10 +102,10 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
           nodesToProbe(state.nodes),
           new Set(state.nodes.keys()),
         )
-        scheduleEarlier(state, nextProbeRound(state.watch, nowMs(context)), context)
+        scheduleEarlier(state, planProbeRound(state.watch, nowMs(context)), context)
         return state
       case "synced":
-        schedule(state, nextProbeRound(state.watch, nowMs(context)), context)
+        schedule(state, planProbeRound(state.watch, nowMs(context)), context)
         return state
       case "layer2-started":
         context.send(state.config.layer2, { kind: "subscribe-nodes", to: context.self })

@@ -1,7 +1,7 @@
 import { selectsAny } from "../../config/selector.ts"
 import type { Peer } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { bfdKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
+import { toBfdSessionKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
 import type { BfdPathStates, SessionReport } from "../session/messages.ts"
 
 /** The BFD session of each peer that has one, by the peer's name. */
@@ -50,17 +50,18 @@ export function addDiscoveredRouters(known: DiscoveredRouters, sessions: readonl
 }
 
 /** Returns the distinct BFD sessions. Peers that differ only in their port share one, with the profile of the first. */
-export function bfdSessionsOf(watched: BfdSessionsByPeer): readonly DesiredBfdSession[] {
+export function listBfdSessions(watched: BfdSessionsByPeer): readonly DesiredBfdSession[] {
   const byKey = new Map<string, DesiredBfdSession>()
-  for (const session of watched.values()) if (!byKey.has(bfdKey(session))) byKey.set(bfdKey(session), session)
+  for (const session of watched.values())
+    if (!byKey.has(toBfdSessionKey(session))) byKey.set(toBfdSessionKey(session), session)
   return [...byKey.values()]
 }
 
 /** Returns the BFD state of each peer for the BGP thread. A peer is absent until BFD has reported its session. */
-export function bfdStatesOf(watched: BfdSessionsByPeer, report: BfdReport | undefined): BfdPathStates {
+export function mapBfdPathStates(watched: BfdSessionsByPeer, report: BfdReport | undefined): BfdPathStates {
   const byKey = new Map(report?.sessions.map((session) => [session.key, session]))
   const paths = [...watched].flatMap(([name, desired]) => {
-    const session = byKey.get(bfdKey(desired))
+    const session = byKey.get(toBfdSessionKey(desired))
     if (session === undefined) return []
     return [[name, { losses: session.counters.pathLosses, up: session.state === "up" }] as const]
   })

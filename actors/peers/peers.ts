@@ -9,16 +9,16 @@ import type { HistoryCommand } from "../history/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
 import type { BgpCommand, BgpReport, BfdPathStates, PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
 import {
-  bfdSessionsOf,
+  listBfdSessions,
   type DiscoveredRouters,
   addDiscoveredRouters,
-  bfdStatesOf,
+  mapBfdPathStates,
   type BfdSessionsByPeer,
   selectBfdSessions,
 } from "./bfd-paths.ts"
 import { logPeerChange, diffPeers } from "./changes.ts"
 import type { RoutesUpdate, BgpSettings, BgpThread, ThreadDemand, PeersCommand, PeersStatus } from "./messages.ts"
-import { desiredPeers, type SecretAccess } from "./sessions.ts"
+import { selectDesiredPeers, type SecretAccess } from "./sessions.ts"
 import { summarizeSessionStates, type SessionStates, buildSessionStates } from "./session-states.ts"
 
 export interface PeersConfig {
@@ -135,7 +135,7 @@ function advertise(state: PeersState, { update }: RoutesUpdate, context: Context
   if (previous === undefined || settings === undefined) return state
   for (const prefix of [...restored, ...previous.keys()]) desired.set(prefix, advertised.entries.get(prefix))
   const before = desired.header
-  const peers = desiredPeers(settings, config.nodeName, config.secrets)
+  const peers = selectDesiredPeers(settings, config.nodeName, config.secrets)
   publish(state, desired.commit(peers), context)
   if (desired.header === before) return publishBfdSessions(state, context)
   for (const change of diffPeers(before ?? [], peers, settings.configured)) logPeerChange(context.log, change)
@@ -173,14 +173,14 @@ function publishBfdSessions(state: PeersState, context: Context<Message>): Peers
   const watched = selectBfdSessions(advertised.peers, advertised.labels, found)
   if (isDeepStrictEqual(watched, state.watched)) return state
   const next = { ...state, watched }
-  if (running.has("bfd")) context.send(config.bfd, { kind: "sessions", sessions: bfdSessionsOf(watched) })
+  if (running.has("bfd")) context.send(config.bfd, { kind: "sessions", sessions: listBfdSessions(watched) })
   publishThreadDemand(next, context)
   return publishBfdStates(next, context)
 }
 
 /** Sends the BFD states to the BGP thread if they changed. */
 function publishBfdStates(state: PeersState, context: Context<Message>): PeersState {
-  const paths = bfdStatesOf(state.watched ?? new Map(), state.bfd)
+  const paths = mapBfdPathStates(state.watched ?? new Map(), state.bfd)
   if (isDeepStrictEqual(paths, state.paths)) return state
   if (state.running.has("bgp")) context.send(state.config.bgp, { kind: "paths", paths })
   return { ...state, paths }
@@ -191,7 +191,7 @@ function onThreadStarted(state: PeersState, thread: BgpThread, context: Context<
   const { config, paths, watched } = state
   if (thread === "bfd") {
     context.send(config.bfd, { kind: "subscribe", subscriber: context.self })
-    if (watched !== undefined) context.send(config.bfd, { kind: "sessions", sessions: bfdSessionsOf(watched) })
+    if (watched !== undefined) context.send(config.bfd, { kind: "sessions", sessions: listBfdSessions(watched) })
     return state
   }
   context.send(config.bgp, { kind: "subscribe", subscriber: context.self })

@@ -1,6 +1,6 @@
 import type { DesiredSessionStates, SessionState } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { bfdKey, type BfdSessionReport } from "../bfd/messages.ts"
+import { toBfdSessionKey, type BfdSessionReport } from "../bfd/messages.ts"
 import type { PeerList, SessionReport } from "../session/messages.ts"
 import type { BfdSessionsByPeer } from "./bfd-paths.ts"
 
@@ -38,7 +38,7 @@ export function buildSessionStates(
       const { state = "idle", sinceMs, lastError, bfd: reportedBfd } = byName.get(name) ?? {}
       const path = watched?.get(name)
       const bfdState =
-        reportedBfd ?? (path === undefined ? undefined : bfd.find(({ key }) => key === bfdKey(path))?.state)
+        reportedBfd ?? (path === undefined ? undefined : bfd.find(({ key }) => key === toBfdSessionKey(path))?.state)
       const status: SessionState = omitUndefined({
         peer: address,
         vrf,

@@ -3,7 +3,7 @@ import type { Peer, PeerSession } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { PeerList, SessionSettings } from "../session/messages.ts"
 import type { BgpSettings } from "./messages.ts"
-import { routerIdOf } from "./router-id.ts"
+import { deriveRouterId } from "./router-id.ts"
 
 /**
  * Which component reads password Secrets.
@@ -14,7 +14,7 @@ import { routerIdOf } from "./router-id.ts"
 export type SecretAccess = "speaker" | "backend" | "backend-only"
 
 /** Returns the peers that select this node, with their session settings. */
-export function desiredPeers(
+export function selectDesiredPeers(
   { peers, labels, drained }: Pick<BgpSettings, "peers" | "labels" | "drained">,
   nodeName: string,
   secrets: SecretAccess = "speaker",
@@ -42,7 +42,7 @@ function sessionOf({ password, authentication, ...settings }: PeerSession, nodeN
     ...settings,
     password: typeof password === "object" ? password.reveal() : password,
     authentication: authentication && { ...authentication, key: authentication.key.reveal() },
-    fallbackRouterId: routerIdOf(nodeName),
+    fallbackRouterId: deriveRouterId(nodeName),
   })
 }
 

@@ -1,8 +1,8 @@
-import { formatMac, sameBytes } from "../../protocols/ethernet/mac.ts"
+import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
-import { linkLocalOf } from "../../protocols/ndp/link-local.ts"
+import { deriveLinkLocalAddress } from "../../protocols/ndp/link-local.ts"
 import type { ProbeLink, ProbeContext } from "./context.ts"
-import { ownAddress, resolveMac } from "./resolver.ts"
+import { findSourceAddress, resolveMac } from "./resolver.ts"
 import type { RouterPath } from "./router-path.ts"
 
 /** An address of this node, and one of the peer. */
@@ -26,15 +26,15 @@ export async function findAlternateSource(
   const { host, subject } = context
   const second = secondAddress(link, source, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
-  const own = ownAddress(link, anyLinkLocal)
+  const own = findSourceAddress(link, anyLinkLocal)
   if (own === undefined || own === source || gateway !== undefined) return undefined
   const neighbours = host.neighbours(maxNeighbours)
   const known = neighbours.ok
     ? neighbours.value.find(
-        (one) => one.interfaceIndex === link.index && sameBytes(one.mac, mac) && isIpv6LinkLocal(one.address),
+        (one) => one.interfaceIndex === link.index && areBytesEqual(one.mac, mac) && isIpv6LinkLocal(one.address),
       )
     : undefined
-  const destination = parseIp(known?.address ?? "") ?? linkLocalOf(mac)
+  const destination = parseIp(known?.address ?? "") ?? deriveLinkLocalAddress(mac)
   const found = await resolveMac(link, destination, context)
   return found === formatMac(mac) ? { source: own, destination } : undefined
 }
@@ -42,5 +42,5 @@ export async function findAlternateSource(
 const secondAddress = (link: ProbeLink, source: Ip, peer: Ip, services: readonly string[]): Ip | undefined =>
   link.addresses
     .filter(({ address }) => address !== source && !services.includes(address))
-    .filter((one) => ownAddress({ addresses: [one] }, peer) !== undefined)
+    .filter((one) => findSourceAddress({ addresses: [one] }, peer) !== undefined)
     .flatMap(({ address }) => parseIp(address) ?? [])[0]

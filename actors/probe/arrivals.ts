@@ -6,7 +6,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
 import type { RecentRequester } from "../layer2/requesters.ts"
 import type { RequestCountsReply, Layer2Command } from "../layer2/messages.ts"
-import { failAll, pause, succeed } from "./context.ts"
+import { failAllProbes, sleepInProbe, toProbeSuccess } from "./context.ts"
 import type { ArrivalProbeName } from "./messages.ts"
 
 /** The layer 2 thread aggregates its counters within this time. */
@@ -14,14 +14,14 @@ const countedWithinMs = 300
 const answerWithinMs = 500
 
 /** Reads the ARP and NDP request counters and the recent clients from the layer 2 thread. */
-export async function readArrivals<Message>(
+export async function readArrivedRequests<Message>(
   layer2: ActorRef<Layer2Command>,
   probeNames: readonly ArrivalProbeName[],
   { known, members, nodes }: Pick<ServiceDetails, "members" | "nodes"> & { readonly known: ProbedService },
   context: Context<Message>,
 ): Promise<Observations["answers"]> {
   if (probeNames.length === 0) return {}
-  if (probeNames.includes("receivedRequests")) await pause(context.environment, countedWithinMs)
+  if (probeNames.includes("receivedRequests")) await sleepInProbe(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
   const make = (to: ActorRef<RequestCountsReply>): Layer2Command => ({
     kind: "get-request-counts",
@@ -29,16 +29,16 @@ export async function readArrivals<Message>(
     replyTo: to,
   })
   const response = await context.ask<Layer2Command, RequestCountsReply>(layer2, make, answerWithinMs)
-  if (!response.ok) return failAll(probeNames, "the layer 2 thread did not answer in time")
+  if (!response.ok) return failAllProbes(probeNames, "the layer 2 thread did not answer in time")
   const { requests, requesters } = response.value
   return omitUndefined({
-    receivedRequests: probeNames.includes("receivedRequests") ? succeed(requests) : undefined,
-    clients: probeNames.includes("clients") ? succeed(clientsAmong(requesters, members, nodes)) : undefined,
+    receivedRequests: probeNames.includes("receivedRequests") ? toProbeSuccess(requests) : undefined,
+    clients: probeNames.includes("clients") ? toProbeSuccess(filterClients(requesters, members, nodes)) : undefined,
   })
 }
 
 /** Returns the requesters that are not nodes of the cluster, the latest first. */
-export function clientsAmong(
+export function filterClients(
   requesters: readonly RecentRequester[],
   members: ServiceDetails["members"],
   nodes: ServiceDetails["nodes"],

@@ -27,7 +27,7 @@ export interface ProbeLink extends NetworkInterface {
   readonly restriction?: ObservedInterface["restriction"]
 }
 
-export function linksOf(
+export function listProbeLinks(
   interfaces: readonly NetworkInterface[],
   exclude: NamePattern | undefined,
 ): readonly ProbeLink[] {
@@ -37,27 +37,27 @@ export function linksOf(
   })
 }
 
-export const succeed = <Observation>(value: Observation): ProbeResult<Observation> => ({ observation: value })
+export const toProbeSuccess = <Observation>(value: Observation): ProbeResult<Observation> => ({ observation: value })
 
-export const probeError = (reason: ProbeErrorReason, reasons: string): { readonly error: ProbeError } => ({
+export const toProbeFailure = (reason: ProbeErrorReason, reasons: string): { readonly error: ProbeError } => ({
   error: { reason, reasons },
 })
 
 /** Returns the same error for all of these probes. */
-export const failAll = (probeNames: readonly ProbeName[], reasons: string): Observations["answers"] =>
-  Object.fromEntries(probeNames.map((name) => [name, probeError("failed", reasons)]))
+export const failAllProbes = (probeNames: readonly ProbeName[], reasons: string): Observations["answers"] =>
+  Object.fromEntries(probeNames.map((name) => [name, toProbeFailure("failed", reasons)]))
 
-export const systemError = ({ code, message }: NetworkError): { readonly error: ProbeError } =>
-  probeError(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)
+export const toProbeSystemError = ({ code, message }: NetworkError): { readonly error: ProbeError } =>
+  toProbeFailure(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)
 
 /** Combines the parts of one probe. If a part could not be probed, the whole is incomplete and has that reason. */
-export function combineResults<Part>(parts: readonly ProbeResult<Part>[]): ProbeResult<readonly Part[]> {
+export function combineProbeResults<Part>(parts: readonly ProbeResult<Part>[]): ProbeResult<readonly Part[]> {
   const found = parts.flatMap((part) => ("observation" in part ? [part.observation] : []))
   const failure = parts.find((part) => "error" in part)
-  return failure ?? succeed(found)
+  return failure ?? toProbeSuccess(found)
 }
 
-export const pause = (environment: Environment, ms: number): Promise<void> =>
+export const sleepInProbe = (environment: Environment, ms: number): Promise<void> =>
   new Promise((resolve) => void environment.timers.after(ms, resolve))
 
 /** Rounds to a tenth of a millisecond. */

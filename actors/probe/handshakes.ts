@@ -1,10 +1,10 @@
 import type { ConnectionAttempt, PortObservation, ProbeResult } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import { familyOf, type Ip } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { type ProbeResponse, decodeProbeResponse, type Flow } from "../../protocols/tcp/answer.ts"
-import { emptyDatagramFrame, type TcpSegment, segmentFrame } from "../../protocols/tcp/packet.ts"
+import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
-import { type ProbeLink, type ProbeContext, systemError, succeed, roundMs } from "./context.ts"
+import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess, roundMs } from "./context.ts"
 
 /** Source ports above Linux's ephemeral range. The socket filter passes only these. */
 const firstPort = 61_440
@@ -41,7 +41,7 @@ interface Waiting {
  * Sends half-open TCP probes as raw frames on one link. An ordinary socket would be handled by this node's own Service
  * rules.
  */
-export class Handshakes {
+export class HandshakeProber {
   readonly #link: ProbeLink
   readonly #environment: Environment
   readonly #socket: PacketSocket
@@ -67,7 +67,7 @@ export class Handshakes {
       ack: false,
       rst: false,
     }
-    const frame = (isUdp ? emptyDatagramFrame : segmentFrame)(mac, this.#link.mac, segment)
+    const frame = (isUdp ? buildEmptyUdpFrame : buildTcpFrame)(mac, this.#link.mac, segment)
     const sentMs = clock.monotonicMs()
     const result = await new Promise<HandshakeResult>((resolve) => {
       const end = (outcome: Omit<HandshakeResult, "afterMs">) => {
@@ -93,7 +93,7 @@ export class Handshakes {
     // Reset the half-open connection on the server.
     if (result.outcome === "accepted") {
       const reset = { ...segment, sequence: (segment.sequence + 1) >>> 0, syn: false, rst: true }
-      this.#socket.send(segmentFrame(mac, this.#link.mac, reset))
+      this.#socket.send(buildTcpFrame(mac, this.#link.mac, reset))
     }
     return result
   }
@@ -103,11 +103,11 @@ export class Handshakes {
   }
 }
 
-export function openHandshakes(
+export function openHandshakeProber(
   link: ProbeLink,
   family: "ipv4" | "ipv6",
   environment: Environment,
-): { readonly ok: true; readonly value: Handshakes } | { readonly ok: false; readonly error: NetworkError } {
+): { readonly ok: true; readonly value: HandshakeProber } | { readonly ok: false; readonly error: NetworkError } {
   const waiting = new Set<Waiting>()
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },
@@ -118,7 +118,7 @@ export function openHandshakes(
         const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
         for (const one of waiting) {
           if (one.isUdp !== isUdp) continue
-          const outcome = outcomeOf(one.segment, answer.value)
+          const outcome = classifyHandshakeResponse(one.segment, answer.value)
           if (outcome === undefined) continue
           waiting.delete(one)
           one.end(outcome)
@@ -127,7 +127,7 @@ export function openHandshakes(
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new Handshakes(link, environment, opened.value, waiting) } : opened
+  return opened.ok ? { ok: true, value: new HandshakeProber(link, environment, opened.value, waiting) } : opened
 }
 
 /** Probes every port of the Service through one MAC. Without a source address, each outcome is `no-source`. */
@@ -137,9 +137,10 @@ export async function probePorts(
   { environment, subject }: ProbeContext,
 ): Promise<ProbeResult<readonly Omit<PortObservation, "mac">[]>> {
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
-  if (source === undefined) return succeed(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
-  const handshakes = openHandshakes(link, familyOf(destination), environment)
-  if (!handshakes.ok) return systemError(handshakes.error)
+  if (source === undefined)
+    return toProbeSuccess(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
+  const handshakes = openHandshakeProber(link, getIpFamily(destination), environment)
+  if (!handshakes.ok) return toProbeSystemError(handshakes.error)
   const probes = targets.map(async (target) => ({
     ...target,
     source,
@@ -151,11 +152,14 @@ export async function probePorts(
       isUdp: target.protocol === "UDP",
     })),
   }))
-  return succeed(await Promise.all(probes).finally(() => handshakes.value.close()))
+  return toProbeSuccess(await Promise.all(probes).finally(() => handshakes.value.close()))
 }
 
 /** Classifies a response to a probe (RFC 9293 §3.10.7.3). Returns undefined if it belongs to another probe. */
-export function outcomeOf(sent: TcpSegment, answer: ProbeResponse): Omit<HandshakeResult, "afterMs"> | undefined {
+export function classifyHandshakeResponse(
+  sent: TcpSegment,
+  answer: ProbeResponse,
+): Omit<HandshakeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer
     return sameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined

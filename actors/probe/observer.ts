@@ -1,8 +1,8 @@
 import type { ProbeValues, ProbeResult, Observations } from "../../diagnosis/observations.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { describeThrown } from "../../supervision/describe.ts"
-import { compilePattern, type NamePattern } from "../layer2/selection.ts"
-import { failAll, probeError, linksOf, type ProbeContext } from "./context.ts"
+import { compileInterfacePattern, type NamePattern } from "../layer2/selection.ts"
+import { failAllProbes, toProbeFailure, listProbeLinks, type ProbeContext } from "./context.ts"
 import type { ObserverRequest, ObserverProbeName } from "./messages.ts"
 import { probeAnswerers } from "./probes/answerers.ts"
 import { probeEndpoints } from "./probes/endpoints.ts"
@@ -43,7 +43,7 @@ const probeNames: {
 export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest> = {
   kind: "observer",
   start({ excludeInterfaces }, { environment }) {
-    const exclude = compilePattern("excludeInterfaces", excludeInterfaces)
+    const exclude = compileInterfacePattern("excludeInterfaces", excludeInterfaces)
     return { exclude: exclude.ok ? exclude.value : undefined, budget: new RequestBudget(environment.timers) }
   },
   receive(state, message, context) {
@@ -62,9 +62,9 @@ async function runProbes(
 ): Promise<Observations["answers"]> {
   const { host } = environment
   const interfaces = environment.packets.interfaces()
-  if (host === undefined) return failAll(message.probeNames, "the probe thread has no access to the host")
-  if (!interfaces.ok) return failAll(message.probeNames, interfaces.error.message)
-  const links = linksOf(interfaces.value, exclude)
+  if (host === undefined) return failAllProbes(message.probeNames, "the probe thread has no access to the host")
+  if (!interfaces.ok) return failAllProbes(message.probeNames, interfaces.error.message)
+  const links = listProbeLinks(interfaces.value, exclude)
   const context: ProbeContext = { environment, host, budget, subject: message.subject, links }
   const running = message.probeNames.map(async (name) => [name, await runProbe(name, context)] as const)
   return Object.fromEntries(await Promise.all(running))
@@ -74,6 +74,6 @@ async function runProbe(name: ObserverProbeName, context: ProbeContext): Promise
   try {
     return await probeNames[name](context)
   } catch (error) {
-    return probeError("failed", describeThrown(error))
+    return toProbeFailure("failed", describeThrown(error))
   }
 }

@@ -6,11 +6,11 @@ import type { ServiceDetails, ProbedService } from "../announcer/service-details
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
 import type { PeersCommand, PeersStatus } from "../peers/messages.ts"
-import { readArrivals } from "./arrivals.ts"
-import { failAll } from "./context.ts"
+import { readArrivedRequests } from "./arrivals.ts"
+import { failAllProbes } from "./context.ts"
 import type { ArrivalProbeName, ObserverRequest, ObserverProbeName, ProbeCommand, ObserverReply } from "./messages.ts"
 import { addNodeNames } from "./names.ts"
-import { subjectOf } from "./subject.ts"
+import { buildProbeSubject } from "./subject.ts"
 
 export interface ProbeConfig {
   readonly nodeName: string
@@ -87,7 +87,7 @@ async function handleRequest(
   const answers =
     reply.ok && known !== undefined
       ? await runProbes(state, probeNames, { ...reply.value, known, targets }, context)
-      : failAll(probeNames, "the announcer of this speaker does not answer")
+      : failAllProbes(probeNames, "the announcer of this speaker does not answer")
   const durationMs = Math.round(clock.monotonicMs() - fromMs)
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }
@@ -103,7 +103,7 @@ async function runProbes(
   const others = probeNames.filter((name): name is ObserverProbeName => !isOfArrivals(name))
   const [observed, arrived] = await Promise.all([
     observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
-    readArrivals(config.layer2, probeNames.filter(isOfArrivals), details, context),
+    readArrivedRequests(config.layer2, probeNames.filter(isOfArrivals), details, context),
   ])
   const answers = { ...observed, ...arrived }
   const nodes = new Map(
@@ -121,9 +121,9 @@ async function observe(
 ): Promise<Observations["answers"]> {
   const status = (to: ActorRef<PeersStatus>): PeersCommand => ({ kind: "status", replyTo: to })
   const peersReply = await context.ask<PeersCommand, PeersStatus>(peers, status, queryTimeoutMs)
-  if (!peersReply.ok) return failAll(probeNames, "the state of the BGP sessions is not available")
-  const subject = subjectOf(details.known, details, peersReply.value.sessions, nodeName, details.targets)
+  if (!peersReply.ok) return failAllProbes(probeNames, "the state of the BGP sessions is not available")
+  const subject = buildProbeSubject(details.known, details, peersReply.value.sessions, nodeName, details.targets)
   const make = (to: ActorRef<ObserverReply>): ObserverRequest => ({ kind: "observe", probeNames, subject, replyTo: to })
   const reply = await context.ask<ObserverRequest, ObserverReply>(observer, make, probeTimeoutMs)
-  return reply.ok ? reply.value.answers : failAll(probeNames, "the probe timed out")
+  return reply.ok ? reply.value.answers : failAllProbes(probeNames, "the probe timed out")
 }

@@ -1,10 +1,10 @@
-import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac, parseMac } from "../../protocols/ethernet/mac.ts"
-import { familyOf, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
-import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
+import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
+import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
-import { type ProbeLink, type ProbeContext, pause } from "./context.ts"
+import { type ProbeLink, type ProbeContext, sleepInProbe } from "./context.ts"
 
 export interface NeighborReply {
   readonly ip: Ip
@@ -44,16 +44,20 @@ export class NeighborResolver {
    */
   async request(target: Ip, to?: string, hasSender = false): Promise<SentRequest> {
     const { mac } = this.#link
-    const [own, destination] = [ownAddress(this.#link, target), to === undefined ? undefined : parseMac(to)]
-    const isIpv6 = familyOf(target) === "ipv6"
-    const sender = isIpv6 ? (own ?? ownAddress(this.#link, linkLocal)) : ((hasSender ? own : undefined) ?? unspecified)
+    const [own, destination] = [findSourceAddress(this.#link, target), to === undefined ? undefined : parseMac(to)]
+    const isIpv6 = getIpFamily(target) === "ipv6"
+    const sender = isIpv6
+      ? (own ?? findSourceAddress(this.#link, linkLocal))
+      : ((hasSender ? own : undefined) ?? unspecified)
     if (sender === undefined) throw new Error(`${this.#link.name} has no IPv6 address`)
     await this.#budget.acquire()
     const atMs = this.#environment.clock.monotonicMs()
     const request = { mac, senderIp: sender, target, to: destination }
     // The nonce lets the announcing speaker recognize and count probes.
     const nonce = this.#environment.random.bytes(6)
-    const sent = this.#socket.send(isIpv6 ? solicitationFrame({ ...request, nonce }) : arpRequestFrame(request))
+    const sent = this.#socket.send(
+      isIpv6 ? buildSolicitationFrame({ ...request, nonce }) : buildArpRequestFrame(request),
+    )
     if (!sent.ok) throw new Error(sent.error.message)
     return { sender, atMs }
   }
@@ -97,13 +101,13 @@ const resolveTimeoutMs = 200
  * @throws {Error} if no request can be sent.
  */
 export async function resolveMac(link: ProbeLink, target: Ip, context: ProbeContext): Promise<string | undefined> {
-  const opened = openResolver(link, familyOf(target), context)
+  const opened = openResolver(link, getIpFamily(target), context)
   if (!opened.ok) throw new Error(opened.error.message)
   const found = () => opened.value.replies.find(({ ip }) => ip === target)?.mac
   try {
     for (let attempt = 0; attempt < 2 && found() === undefined; attempt++) {
       await opened.value.request(target, undefined, true)
-      await pause(context.environment, resolveTimeoutMs)
+      await sleepInProbe(context.environment, resolveTimeoutMs)
     }
     return found()
   } finally {
@@ -121,7 +125,7 @@ const linkLocal = "fe80::1" as Ip
 const maxReplies = 1_000
 
 /** Returns the link's address in the subnet of `target`, if it has one. */
-export const ownAddress = ({ addresses }: Pick<ProbeLink, "addresses">, target: Ip): Ip | undefined =>
+export const findSourceAddress = ({ addresses }: Pick<ProbeLink, "addresses">, target: Ip): Ip | undefined =>
   addresses
     .filter(({ address, prefixLength, tentative }) => {
       const subnet = parsePrefix(`${address}/${prefixLength}`)

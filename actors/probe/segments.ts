@@ -1,7 +1,7 @@
-import { type Family, familyOf, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
+import { type Family, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { ProbeLink } from "./context.ts"
 import type { AnnouncingNode } from "./messages.ts"
-import { ownAddress } from "./resolver.ts"
+import { findSourceAddress } from "./resolver.ts"
 
 const maxLinks = 4
 
@@ -11,31 +11,31 @@ const maxLinks = 4
  * 2. The interfaces that the L2Advertisement names. They are assumed to have the same names on all nodes.
  * 3. The segment of the announcing node, and interfaces without an address, such as a VLAN for Service traffic.
  */
-export function linksFor(
+export function selectProbeLinks(
   address: Ip,
   links: readonly ProbeLink[],
   leader: AnnouncingNode | undefined,
 ): readonly ProbeLink[] {
-  const family = familyOf(address)
+  const family = getIpFamily(address)
   const eligible = links.filter(
     (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),
   )
   const named = eligible.filter(({ name }) => leader?.interfaces?.includes(name) ?? true)
-  const inSubnet = [...named, ...eligible].find((link) => ownAddress(link, address) !== undefined)
+  const inSubnet = [...named, ...eligible].find((link) => findSourceAddress(link, address) !== undefined)
   if (inSubnet !== undefined) return [inSubnet]
   if (leader === undefined) return []
-  const shared = named.filter((link) => leaderOn(link, family, leader) !== undefined)
+  const shared = named.filter((link) => findLeaderAddress(link, family, leader) !== undefined)
   if (leader.interfaces !== undefined || shared.length === 0) return named.slice(0, maxLinks)
   const unnumbered = named.filter(({ addresses }) => addresses.every((own) => isIpv6LinkLocal(own.address)))
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 
 /** Returns the leader's node address that is in a subnet of `link`, if there is one. */
-export const leaderOn = (
+export const findLeaderAddress = (
   link: Pick<ProbeLink, "addresses">,
   family: Family,
   leader: AnnouncingNode | undefined,
 ): Ip | undefined =>
   leader?.addresses
     .flatMap((text) => parseIp(text) ?? [])
-    .find((ip) => familyOf(ip) === family && ownAddress(link, ip) !== undefined)
+    .find((ip) => getIpFamily(ip) === family && findSourceAddress(link, ip) !== undefined)

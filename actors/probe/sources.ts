@@ -1,6 +1,6 @@
 import type { SourceRoute } from "../../diagnosis/observations.ts"
 import { type Ip, ipFromNumber } from "../../protocols/ip.ts"
-import { boundsOf } from "../../protocols/ip-range.ts"
+import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
 
 /** Ranges that cannot be a client's source: "this network", loopback, multicast and reserved. */
@@ -15,10 +15,10 @@ export function pickSampleAddress(
   all: readonly Prefix[],
   own: ReadonlySet<string> = new Set(),
 ): Ip | undefined {
-  const { first, last } = boundsOf(prefix)
+  const { first, last } = getPrefixBounds(prefix)
   const holes = [...all, ...martians]
     .filter((other) => other.length > prefix.length && prefixContains(prefix, other.address))
-    .map(boundsOf)
+    .map(getPrefixBounds)
   // Skip the network address.
   let next = prefix.length < 31 ? first + 1n : first
   while (next <= last) {
@@ -31,7 +31,7 @@ export function pickSampleAddress(
 }
 
 /** Removes each prefix whose reverse path result equals that of the enclosing prefix. The longest prefix comes first. */
-export function condenseSources(sources: readonly SourceRoute[]): readonly SourceRoute[] {
+export function aggregateSources(sources: readonly SourceRoute[]): readonly SourceRoute[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]

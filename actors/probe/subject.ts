@@ -10,7 +10,7 @@ const maxAddresses = 4
 const maxPorts = 128
 
 /** Collects the addresses, ports, endpoints and peers that may be probed for one Service. */
-export function subjectOf(
+export function buildProbeSubject(
   known: ProbedService,
   { members, nodes }: Pick<ServiceDetails, "members" | "nodes">,
   sessions: readonly SessionReport[],

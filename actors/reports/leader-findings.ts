@@ -1,7 +1,13 @@
 import type { FindingReason, ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { firstLine, notAnswering, repliesLost, requestsLost, type FailureSummary } from "../../diagnosis/first-line.ts"
-import { reachable } from "../../decisions/service-conditions.ts"
+import {
+  formatSummaryLine,
+  summarizeSilentLeader,
+  summarizeLostReplies,
+  summarizeLostRequests,
+  type FailureSummary,
+} from "../../diagnosis/first-line.ts"
+import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { ReportedService, NetworkState } from "./messages.ts"
 
 /** This node's counters at the time when each Service was reported unreachable. */
@@ -20,13 +26,14 @@ const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service and other nodes report that they get no reply. */
 export const isReportedUnreachable = (service: ReportedService | undefined): boolean =>
-  service?.conditions?.[reachable.type]?.status === reachable.status && service.layer2?.interfacesMissing === false
+  service?.conditions?.[reachableCondition.type]?.status === reachableCondition.status &&
+  service.layer2?.interfacesMissing === false
 
 /**
  * Finds the cause for Services that this node announces and that other nodes get no reply for. The counters show
  * whether requests or replies are lost.
  */
-export function leaderFindings(
+export function findLeaderProblems(
   before: CounterBaselines,
   /** The Services for which `isReportedUnreachable` holds. */
   concerned: ReadonlyMap<ServiceKey, ReportedService>,
@@ -45,7 +52,7 @@ export function leaderFindings(
     const baseline = known !== undefined && known.requests <= now.requests ? known : now
     baselines.set(service, baseline)
     if (nowMs - baseline.atMs < minObservationMs + perServiceMs * concerned.size) continue
-    const message = conditions?.[reachable.type]?.message ?? ""
+    const message = conditions?.[reachableCondition.type]?.message ?? ""
     const address = ips.find((ip) => message.includes(` ${ip}:`)) ?? ips[0] ?? ""
     const [reason, description] = classifyLoss(
       address,
@@ -53,7 +60,7 @@ export function leaderFindings(
       now.requests - baseline.requests,
       now.replies - baseline.replies,
     )
-    findings.push({ service, uid, reason, message: firstLine(service, description) })
+    findings.push({ service, uid, reason, message: formatSummaryLine(service, description) })
   }
   return { baselines, findings }
 }
@@ -64,7 +71,7 @@ function classifyLoss(
   requests: number,
   replies: number,
 ): readonly [FindingReason, FailureSummary] {
-  if (requests === 0) return ["RequestsLost", requestsLost(address, self)]
-  if (replies === 0) return ["NotAnswering", notAnswering(address, self)]
-  return ["RepliesLost", repliesLost(address, self, true)]
+  if (requests === 0) return ["RequestsLost", summarizeLostRequests(address, self)]
+  if (replies === 0) return ["NotAnswering", summarizeSilentLeader(address, self)]
+  return ["RepliesLost", summarizeLostReplies(address, self, true)]
 }

@@ -1,10 +1,10 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { firstLine, repliesLost } from "../../diagnosis/first-line.ts"
+import { formatSummaryLine, summarizeLostReplies } from "../../diagnosis/first-line.ts"
 import type { ReportedService, NetworkState } from "./messages.ts"
 
 /** Returns a finding for each Service whose leader does not reply to probes. */
-export const noReplyFindings = (
+export const findSilentLeaders = (
   services: ReadonlyMap<ServiceKey, ReportedService>,
   { silentLeaders }: Pick<NetworkState, "silentLeaders">,
 ): readonly ServiceFinding[] =>
@@ -14,5 +14,12 @@ export const noReplyFindings = (
         const ip = ips.find((each) => silentLeaders.has(each))
         const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []
-        return [{ service, uid, reason: "NoReply", message: firstLine(service, repliesLost(ip, leader, false)) }]
+        return [
+          {
+            service,
+            uid,
+            reason: "NoReply",
+            message: formatSummaryLine(service, summarizeLostReplies(ip, leader, false)),
+          },
+        ]
       })

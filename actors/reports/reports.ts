@@ -4,14 +4,14 @@ import type { ClusterApi, ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
-import { type SplitBrains, recordSplitBrain, renewSplitBrains, splitFindings } from "./split-brains.ts"
-import { type CounterBaselines, isReportedUnreachable, leaderFindings } from "./leader-findings.ts"
+import { type SplitBrains, recordSplitBrain, renewSplitBrains, toSplitBrainFindings } from "./split-brains.ts"
+import { type CounterBaselines, isReportedUnreachable, findLeaderProblems } from "./leader-findings.ts"
 import { noServiceReport, type LastServiceReport, reportFindings } from "./findings.ts"
 import type { ReportedService, NetworkState, ReportsCommand } from "./messages.ts"
 import { ServiceStatuses } from "./service-statuses.ts"
-import { noSessions, type SessionOutages, sessionFindings, withSessions } from "./sessions.ts"
+import { noSessionOutages, type SessionOutages, findSessionProblems, updateSessionOutages } from "./sessions.ts"
 import { describeWitnessConflict } from "./split-texts.ts"
-import { noReplyFindings } from "./no-reply.ts"
+import { findSilentLeaders } from "./no-reply.ts"
 import { toAddressEvent, type AddressEvent } from "./layer2-events.ts"
 
 export interface ReportsConfig {
@@ -73,7 +73,7 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
     statuses: new ServiceStatuses(),
     writeByMs: undefined,
     neighbours: initialNetworkState,
-    sessions: noSessions,
+    sessions: noSessionOutages,
     withoutSession: [],
     sessionsCheckedMs: Number.NEGATIVE_INFINITY,
     splits: new Map(),
@@ -117,11 +117,11 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
 /** Stores the sessions, and schedules periodic checks while one is down. */
 function sessionsChanged(
   state: ReportsState,
-  changes: Parameters<typeof withSessions>[1],
+  changes: Parameters<typeof updateSessionOutages>[1],
   context: Context<Message>,
 ): ReportsState {
   const nowMs = context.environment.clock.monotonicMs()
-  const sessions = withSessions(state.sessions, changes, nowMs)
+  const sessions = updateSessionOutages(state.sessions, changes, nowMs)
   if (sessions.missingSinceMs.size === 0) return scheduleCheck({ ...state, sessions, withoutSession: [] }, context)
   const dueMs = Math.max(nowMs, state.sessionsCheckedMs + checkIntervalMs, state.startedMs + firstCheckMs)
   context.timers.set("check-sessions", dueMs - nowMs, { kind: "check-sessions" })
@@ -133,7 +133,7 @@ function checkSessions(state: ReportsState, context: Context<Message>): ReportsS
   const { services } = statuses
   const sessionsCheckedMs = context.environment.clock.monotonicMs()
   const withoutSession = services
-    ? sessionFindings(services, (service) => statuses.peersOf(service), sessions, sessionsCheckedMs)
+    ? findSessionProblems(services, (service) => statuses.peersOf(service), sessions, sessionsCheckedMs)
     : []
   return sessionsChanged(scheduleCheck({ ...state, sessionsCheckedMs, withoutSession }, context), {}, context)
 }
@@ -211,11 +211,11 @@ function checkFindings(before: ReportsState, context: Context<Message>): Reports
   // Wait for the announcer's first update.
   if (services === undefined) return scheduleCheck(state, context)
   const splits = renewSplitBrains(state.splits, neighbours, config.nodeName, nowMs)
-  const own = leaderFindings(state.baselines, state.unreachable, neighbours, config.nodeName, nowMs)
+  const own = findLeaderProblems(state.baselines, state.unreachable, neighbours, config.nodeName, nowMs)
   const { baselines } = own
   const findings = [
-    ...splitFindings(splits, services, neighbours),
-    ...noReplyFindings(services, neighbours),
+    ...toSplitBrainFindings(splits, services, neighbours),
+    ...findSilentLeaders(services, neighbours),
     ...own.findings,
     ...state.withoutSession,
     // A report has a size limit. Sorting makes all speakers keep the same Services.

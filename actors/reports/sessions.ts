@@ -1,8 +1,8 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { firstLine } from "../../diagnosis/first-line.ts"
-import { noSession } from "../../diagnosis/session-error.ts"
-import { reachable } from "../../decisions/service-conditions.ts"
+import { formatSummaryLine } from "../../diagnosis/first-line.ts"
+import { summarizeMissingSession } from "../../diagnosis/session-error.ts"
+import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { PeerList, SessionReport } from "../session/messages.ts"
 import type { ReportedService } from "./messages.ts"
 
@@ -15,10 +15,10 @@ export interface SessionOutages {
   readonly missingSinceMs: ReadonlyMap<string, number>
 }
 
-export const noSessions: SessionOutages = { peers: undefined, reports: [], missingSinceMs: new Map() }
+export const noSessionOutages: SessionOutages = { peers: undefined, reports: [], missingSinceMs: new Map() }
 
 /** Stores peers or reports, and tracks since when each session is down. */
-export function withSessions(
+export function updateSessionOutages(
   before: SessionOutages,
   changes: Partial<Pick<SessionOutages, "peers" | "reports">>,
   nowMs: number,
@@ -41,7 +41,7 @@ const reportDelayMs = ({ session: { gracefulRestart } }: PeerList[number]): numb
   minOutageMs + (gracefulRestart?.seconds ?? 0) * 1000
 
 /** Returns a finding for each BGP-only Service whose sessions on this node have all been down for long enough. */
-export function sessionFindings(
+export function findSessionProblems(
   services: ReadonlyMap<ServiceKey, ReportedService>,
   peersOf: (service: ReportedService) => PeerList,
   { reports, missingSinceMs }: SessionOutages,
@@ -52,9 +52,9 @@ export function sessionFindings(
     const { uid, ips, bgp, conditions } = known
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = peersOf(known)
-    const present = conditions?.[reachable.type]
+    const present = conditions?.[reachableCondition.type]
     // If the Service already has the condition, the delay has passed on another speaker, so report at once.
-    const hasCondition = present?.status === reachable.status && present.reason === "NoSession"
+    const hasCondition = present?.status === reachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: PeerList[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)
       return sinceMs !== undefined && (hasCondition || nowMs - sinceMs >= reportDelayMs(peer))
@@ -63,7 +63,7 @@ export function sessionFindings(
     if (first === undefined || !carrying.every(isLost)) return []
     const { name: peer, session } = first
     const report = reports.find(({ name }) => name === peer) ?? session
-    const message = firstLine(service, noSession(ips, { ...report, peer }))
+    const message = formatSummaryLine(service, summarizeMissingSession(ips, { ...report, peer }))
     return [{ service, uid, reason: "NoSession", message, nodes: bgp.bgpOnlyNodeCount }]
   })
 }

@@ -1,7 +1,7 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
-import { splitBrain } from "../../decisions/service-conditions.ts"
+import { splitBrainCondition } from "../../decisions/service-conditions.ts"
 import type { ReportedService, NetworkState } from "./messages.ts"
 import { describeWitnessConflict, describeGossipSplit, type SplitBrainRecord } from "./split-texts.ts"
 
@@ -71,7 +71,7 @@ export function renewSplitBrains(
 }
 
 /** Returns a finding for each Service with an address in a split brain. */
-export function splitFindings(
+export function toSplitBrainFindings(
   known: SplitBrains,
   services: ReadonlyMap<ServiceKey, ReportedService>,
   neighbours: NetworkState,
@@ -90,7 +90,7 @@ function findingFromCondition(
   { conditions, ips }: ReportedService,
   yielded: ReadonlySet<string>,
 ): Pick<ServiceFinding, "reason" | "message"> | undefined {
-  const present = conditions?.[splitBrain.type]
-  if (present?.status !== splitBrain.status || !ips.some((ip) => yielded.has(ip))) return undefined
+  const present = conditions?.[splitBrainCondition.type]
+  if (present?.status !== splitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
   return { reason: "GossipSplit", message: present.message }
 }

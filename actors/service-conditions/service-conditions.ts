@@ -9,11 +9,11 @@ import type { ServiceCondition, ServiceFacts, ServiceKey } from "../../config/fa
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
 import {
-  splitBrain,
-  type Claim,
+  splitBrainCondition,
+  type ConditionClaim,
   type ConditionKind,
-  conditionToWrite,
-  reachable,
+  decideCondition,
+  reachableCondition,
 } from "../../decisions/service-conditions.ts"
 
 export interface ServiceConditionsConfig {
@@ -49,7 +49,7 @@ interface ServiceConditionsState {
   readonly lastSent: Map<string, DesiredServiceConditions["services"]>
 }
 
-const kinds = [splitBrain, reachable]
+const kinds = [splitBrainCondition, reachableCondition]
 const expiryCheckMs = 5_000
 
 /**
@@ -164,8 +164,8 @@ function conditionsFor(
     const known = services.get(key)
     const reported = claims.get(key) ?? []
     const uid = known?.uid ?? reported[0]?.uid
-    const matching: readonly Claim[] = reported.filter((claim) => claim.uid === uid)
-    const condition = conditionToWrite(kind, known?.conditions[kind.type], matching)
+    const matching: readonly ConditionClaim[] = reported.filter((claim) => claim.uid === uid)
+    const condition = decideCondition(kind, known?.conditions[kind.type], matching)
     if (uid !== undefined && condition !== undefined) wanted.set(key, { uid, condition })
   }
   return wanted

@@ -2,14 +2,14 @@ import { refreshSubtype } from "../../protocols/bgp/iana.ts"
 import { afiSafiOf } from "../../protocols/bgp/family.ts"
 import {
   diffRibOut,
-  type OutUpdate,
+  type RibOutUpdate,
   buildUpdates,
   type RefusedRoute,
   type RouteContext,
   type RibBaseline,
 } from "../../protocols/bgp/rib-out.ts"
 import { refreshPendingKey } from "../../protocols/bgp/rib-view.ts"
-import { endOfRib } from "../../protocols/bgp/update.ts"
+import { buildEndOfRib } from "../../protocols/bgp/update.ts"
 import type { Family } from "../../protocols/ip.ts"
 import type { BgpConnection } from "./connection.ts"
 import type { RouteGroup } from "./messages.ts"
@@ -19,7 +19,7 @@ export interface AdjRibOut {
   readonly context: RouteContext
   /** Attribute key by prefix. Mutated in place, because copying it for each UPDATE would dominate the cost. */
   readonly sent: Map<string, string>
-  readonly pending: Iterator<OutUpdate> | undefined
+  readonly pending: Iterator<RibOutUpdate> | undefined
   /** The socket's buffer is full, until the connection reports `drained`. */
   readonly blocked: boolean
   /** Families that get an End-of-RIB marker after the pending UPDATEs. */
@@ -94,7 +94,7 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
   while (updatesSent < updatesPerBatch) {
     const next = pending.next()
     if (next.done === true) {
-      for (const family of endOfRibDue) connection.send(endOfRib(family))
+      for (const family of endOfRibDue) connection.send(buildEndOfRib(family))
       for (const family of refreshEndDue) {
         connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.end })
       }

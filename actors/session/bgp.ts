@@ -1,5 +1,5 @@
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { cease } from "../../protocols/bgp/notification.ts"
+import { createCease } from "../../protocols/bgp/notification.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -13,7 +13,7 @@ import { noRoutes } from "./routes-report.ts"
 import { peerActor } from "./peer.ts"
 import type { PeerMessage, PeerNotice } from "./peer-state.ts"
 import { PeerTable } from "./peer-table.ts"
-import { defaultRetry, type ConnectBackoff } from "./settings.ts"
+import { defaultConnectBackoff, type ConnectBackoff } from "./settings.ts"
 
 /** Options of the BGP thread. */
 export interface BgpConfig {
@@ -88,7 +88,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
   },
   start: (config, context) => ({
     ...(context.environment.routing === undefined ? {} : { kernel: { ref: spawnKernel(context) } }),
-    retry: config.retry ?? defaultRetry,
+    retry: config.retry ?? defaultConnectBackoff,
     drainMs: config.drainMs ?? defaultDrainMs,
     peers: new Map(),
     table: new PeerTable(),
@@ -226,7 +226,11 @@ const spawnPeer = (state: BgpState, name: string, context: BgpContext): ActorRef
 
 type CloseRequest = Extract<PeerMessage, { readonly kind: "close" | "close-for-restart" }>
 
-const deconfigured: CloseRequest = { kind: "close", notification: cease(ceaseSubcode.peerDeconfigured), drainMs: 0 }
+const deconfigured: CloseRequest = {
+  kind: "close",
+  notification: createCease(ceaseSubcode.peerDeconfigured),
+  drainMs: 0,
+}
 
 function close(state: BgpState, name: string, request: CloseRequest, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
@@ -275,7 +279,7 @@ function onClosed(state: BgpState, name: string, context: BgpContext): BgpState 
 }
 
 function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: BgpContext): BgpState {
-  const notification = cease(ceaseSubcode.administrativeShutdown, shutdownText)
+  const notification = createCease(ceaseSubcode.administrativeShutdown, shutdownText)
   const shutdownRequest: CloseRequest = { kind: "close", notification, drainMs: state.drainMs }
   let next = listen({ ...state, shutdown: [...(state.shutdown ?? []), replyTo] }, [], context)
   for (const [name, peer] of state.peers)

@@ -1,19 +1,30 @@
 import { resolveCollision as collide } from "../../protocols/bgp/collision.ts"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { cease } from "../../protocols/bgp/notification.ts"
-import { type Effect, type Event, restartSessionTimers, type Session, stableMs } from "../../protocols/bgp/session.ts"
+import { createCease } from "../../protocols/bgp/notification.ts"
+import {
+  type Effect,
+  type Event,
+  restartSessionTimers,
+  type Session,
+  stableSessionMs,
+} from "../../protocols/bgp/session.ts"
 import { type BgpConnection, adoptConnection } from "./connection.ts"
 import type { InboundConnection } from "./incoming.ts"
 import {
   stepSession,
-  connectionHandlersFor,
-  connectionOptionsOf,
+  createConnectionHandlers,
+  getConnectionOptions,
   performEffect,
   withConnection,
 } from "./peer-effects.ts"
-import { connectionOf, type PeerContext, type PeerState } from "./peer-state.ts"
-import { capabilitiesIn } from "./report.ts"
-import { cancelSecondTimers, createSecondSession, type SecondSession, stepSecondSession } from "./second-session.ts"
+import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
+import { listCapabilities } from "./report.ts"
+import {
+  cancelCollidingSessionTimers,
+  createCollidingSession,
+  type CollidingSession,
+  stepCollidingSession,
+} from "./second-session.ts"
 
 /** Passes an event to the primary session, then resolves a connection collision if there is one. */
 export const dispatchEvent = (state: PeerState, event: Event, context: PeerContext): PeerState =>
@@ -26,7 +37,7 @@ export const dispatchEvent = (state: PeerState, event: Event, context: PeerConte
 export function onInboundConnection(state: PeerState, incoming: InboundConnection, context: PeerContext): PeerState {
   const { session } = state
   if (session === undefined || state.closing || session.state === "idle") {
-    incoming.refuse(cease(ceaseSubcode.connectionRejected))
+    incoming.refuse(createCease(ceaseSubcode.connectionRejected))
     return state
   }
   if (session.state !== "established") return adopt(state, session, incoming, context)
@@ -39,7 +50,7 @@ export function onInboundConnection(state: PeerState, incoming: InboundConnectio
     return adopt(ended, ended.session ?? session, incoming, context)
   }
   // An established session wins a collision (RFC 4271 §6.8).
-  incoming.refuse(cease(ceaseSubcode.collision))
+  incoming.refuse(createCease(ceaseSubcode.collision))
   return state
 }
 
@@ -49,7 +60,7 @@ export function onInboundConnection(state: PeerState, incoming: InboundConnectio
  * ordinary collision.
  */
 const hasRestarted = ({ sinceMs }: PeerState, { negotiated }: Session, { environment }: PeerContext): boolean =>
-  negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= stableMs
+  negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= stableSessionMs
 
 function adopt(state: PeerState, session: Session, incoming: InboundConnection, context: PeerContext): PeerState {
   const { second } = state
@@ -57,8 +68,8 @@ function adopt(state: PeerState, session: Session, incoming: InboundConnection, 
   const { connection, opened } = adoptConnection(
     context.environment,
     incoming,
-    connectionOptionsOf(state),
-    connectionHandlersFor(id, context),
+    getConnectionOptions(state),
+    createConnectionHandlers(id, context),
   )
   if (session.state === "active") {
     return dispatchEvent({ ...withConnection(state, id, connection), connection: id, byPeer: true }, opened, context)
@@ -66,17 +77,17 @@ function adopt(state: PeerState, session: Session, incoming: InboundConnection, 
   const withoutSecond = second === undefined ? state : dropSecond(state, context)
   const next = {
     ...withConnection(withoutSecond, id, connection),
-    second: createSecondSession(session.config, session.known, id),
+    second: createCollidingSession(session.config, session.known, id),
   }
-  return dispatchSecondEvent(next, opened, context)
+  return dispatchCollidingSessionEvent(next, opened, context)
 }
 
-export function dispatchSecondEvent(state: PeerState, event: Event, context: PeerContext): PeerState {
+export function dispatchCollidingSessionEvent(state: PeerState, event: Event, context: PeerContext): PeerState {
   const { second: before, ...rest } = state
   if (before === undefined) return state
-  const second = stepSecondSession(before, event, state.open.get(before.connection), context)
+  const second = stepCollidingSession(before, event, state.open.get(before.connection), context)
   if (second === undefined) return rest
-  const opens = event.kind === "open" ? { ...state.opens, received: capabilitiesIn(event.open) } : state.opens
+  const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
   return resolveCollision({ ...rest, second, opens }, context)
 }
 
@@ -97,24 +108,24 @@ function resolveCollision(state: PeerState, context: PeerContext): PeerState {
 function dropSecond(state: PeerState, context: PeerContext): PeerState {
   const { second, ...rest } = state
   if (second === undefined) return state
-  cancelSecondTimers(context)
+  cancelCollidingSessionTimers(context)
   closeCollided(state.open.get(second.connection))
   return rest
 }
 
 function closeCollided(connection: BgpConnection | undefined): void {
-  connection?.send(cease(ceaseSubcode.collision))
+  connection?.send(createCease(ceaseSubcode.collision))
   connection?.finish()
 }
 
 /** Resolves a collision in favor of the second connection, and closes the first. */
-function replaceFirst(state: PeerState, second: SecondSession, context: PeerContext): PeerState {
+function replaceFirst(state: PeerState, second: CollidingSession, context: PeerContext): PeerState {
   const { session: before, second: _, ...rest } = state
   if (before === undefined) return state
   const connecting = before.state === "connect"
-  if (connecting) connectionOf(state)?.finish()
-  else closeCollided(connectionOf(state))
-  cancelSecondTimers(context)
+  if (connecting) getConnection(state)?.finish()
+  else closeCollided(getConnection(state))
+  cancelCollidingSessionTimers(context)
   const { config, failures } = before
   const session: Session = { ...second.session, config, failures }
   const effects: readonly Effect[] = [

@@ -1,10 +1,10 @@
 import { FrameReader } from "../../protocols/bgp/framing.ts"
 import type { Notification } from "../../protocols/bgp/notification.ts"
-import { speaksFourOctetAs } from "../../protocols/bgp/open.ts"
+import { supportsFourOctetAs } from "../../protocols/bgp/open.ts"
 import { decode, encode, type Message, type ReceivedMessage } from "../../protocols/bgp/packet.ts"
 import type { Event } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import type {
   Endpoint,
   NetworkError,
@@ -176,7 +176,7 @@ function createConnection(
   /** Selects an IPv4 address of the interface as the BGP Identifier of an IPv6 session, as MetalLB does. */
   function identifierOf(): { readonly identifier?: Ip } {
     const ips = (tcp.interfaceAddresses ?? []).map((text) => parseIp(text))
-    const identifier = ips.find((ip) => ip !== undefined && familyOf(ip) === "ipv4")
+    const identifier = ips.find((ip) => ip !== undefined && getIpFamily(ip) === "ipv4")
     return tcp.local?.address.includes(":") === true && identifier !== undefined ? { identifier } : {}
   }
 
@@ -199,7 +199,7 @@ function createConnection(
     counters.received.count(bytes)
     const message = decode(bytes, { fourOctet })
     if (!message.ok) return { kind: "protocol-error", error: message.error }
-    if (message.value.kind === "open") fourOctet = speaksFourOctetAs(message.value)
+    if (message.value.kind === "open") fourOctet = supportsFourOctetAs(message.value)
     if (keepUpdates && message.value.kind === "update") return { kind: "update", update: message.value }
     return asEvent(message.value)
   }

@@ -3,7 +3,7 @@ import { ceaseSubcode, errorCode } from "../../protocols/bgp/iana.ts"
 import { afiSafiOf } from "../../protocols/bgp/family.ts"
 import { parsePrefixRange } from "../../protocols/bgp/import-filter.ts"
 import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
-import { type Notification, notification } from "../../protocols/bgp/notification.ts"
+import { type Notification, createNotification } from "../../protocols/bgp/notification.ts"
 import {
   emptyRibIn,
   type ImportContext,
@@ -11,7 +11,7 @@ import {
   type RejectionCounts,
   type RibIn,
 } from "../../protocols/bgp/rib-in.ts"
-import { u16, u32 } from "../../protocols/bgp/writer.ts"
+import { encodeUint16, encodeUint32 } from "../../protocols/bgp/writer.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
 import type { PeerImports } from "./kernel-plan.ts"
@@ -52,7 +52,7 @@ export function createImportState(
 }
 
 /** Returns the routes to install in the kernel, or undefined if there are none. */
-export function importsOf(
+export function collectPeerImports(
   peer: string,
   { interface: device }: SessionSettings,
   importing: ImportState | undefined,
@@ -71,13 +71,13 @@ export function importsOf(
 }
 
 /** Builds Cease/Maximum Number of Prefixes Reached (RFC 4486 §4). */
-export function maxPrefixesNotification(family: Family, maximum: number): Notification {
+export function buildMaxPrefixesNotification(family: Family, maximum: number): Notification {
   const { afi, safi } = afiSafiOf[family]
-  const data = Uint8Array.of(...u16(afi), safi, ...u32(maximum))
-  return notification(errorCode.cease, ceaseSubcode.maximumPrefixes, data)
+  const data = Uint8Array.of(...encodeUint16(afi), safi, ...encodeUint32(maximum))
+  return createNotification(errorCode.cease, ceaseSubcode.maximumPrefixes, data)
 }
 
-export const importReport = (
+export const buildImportReport = (
   { maximum }: PeerImport,
   importing: ImportState | undefined,
   rejected: RejectionCounts,

@@ -1,5 +1,5 @@
-import { bestPaths, type PathCandidate } from "../../protocols/bgp/best-path.ts"
-import type { InRoute } from "../../protocols/bgp/rib-in.ts"
+import { selectBestPaths, type PathCandidate } from "../../protocols/bgp/best-path.ts"
+import type { ReceivedRoute } from "../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { aggregatePrefixes } from "../../protocols/prefix-cover.ts"
@@ -11,7 +11,7 @@ import type { KernelRoute, KernelRule, RoutingChange } from "../../supervision/e
  * The routing protocol number (rtm_protocol, FRA_PROTOCOL) that marks routes and rules of Troupe. No other program uses
  * it.
  */
-export const importProtocol = 179
+export const importRouteProtocolId = 179
 /** Priority of the rules: after those of most CNIs, before the main table (32766). */
 export const rulePriority = 17_900
 /** Priority of the rules for `sources`. They consult the main table first, without its default route. */
@@ -32,7 +32,7 @@ export interface PeerImports {
   readonly peerRouterId: Ip
   /** Interface for link-local next hops. */
   readonly device?: string
-  readonly routes: readonly InRoute[]
+  readonly routes: readonly ReceivedRoute[]
 }
 
 /** The prefixes advertised to a peer. Replies from these addresses use the routes imported from that peer. */
@@ -46,7 +46,7 @@ export interface PolicySources {
 type NextHop = KernelRoute["nextHops"][number]
 export type NextHopResolver = (nextHop: string, device: string | undefined) => Result<NextHop, string>
 
-/** Routes by `routeKey`, and rules by `ruleKey`. */
+/** Routes by `toRouteKey`, and rules by `toRuleKey`. */
 export interface KernelState {
   readonly routes: ReadonlyMap<string, KernelRoute>
   readonly rules: ReadonlyMap<string, KernelRule>
@@ -60,12 +60,12 @@ export interface KernelPlan extends KernelState {
   readonly rulesLeft: number
 }
 
-export const routeKey = ({ table, prefix, metric: m }: KernelRoute): string => `${table} ${prefix} ${m}`
-export const ruleKey = ({ from, table, priority, suppressPrefixLength }: KernelRule): string =>
+export const toRouteKey = ({ table, prefix, metric: m }: KernelRoute): string => `${table} ${prefix} ${m}`
+export const toRuleKey = ({ from, table, priority, suppressPrefixLength }: KernelRule): string =>
   `${table} ${from} ${priority} ${suppressPrefixLength ?? ""}`
 
 /** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
-export function planKernel(
+export function planKernelRoutes(
   imports: readonly PeerImports[],
   announced: readonly PolicySources[],
   reach: NextHopResolver,
@@ -95,9 +95,9 @@ export function planKernel(
   }
   const routes = new Map<string, KernelRoute>()
   for (const { table, prefix, by } of candidates.values()) {
-    const best = bestPaths(by).map((candidate) => hops.get(candidate))
+    const best = selectBestPaths(by).map((candidate) => hops.get(candidate))
     const route = { table, prefix, metric, nextHops: distinct(best.filter((hop) => hop !== undefined)) }
-    routes.set(routeKey(route), route)
+    routes.set(toRouteKey(route), route)
   }
   return omitUndefined({ routes, ...planRules(announced), unreachable, reasons })
 }
@@ -112,7 +112,7 @@ function planRules(announced: readonly PolicySources[]): Pick<KernelPlan, "rules
   const rules = new Map<string, KernelRule>()
   let rulesLeft = 0
   const add = (rule: KernelRule): void => {
-    if (rules.size < maxRoutingRules) rules.set(ruleKey(rule), rule)
+    if (rules.size < maxRoutingRules) rules.set(toRuleKey(rule), rule)
     else rulesLeft++
   }
   for (const [table, ofTable] of Map.groupBy(announced, (one) => one.table)) {

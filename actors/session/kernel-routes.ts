@@ -11,10 +11,10 @@ import {
   type KernelPlan,
   maxRoutingRules,
   type PeerImports,
-  planKernel,
+  planKernelRoutes,
   type NextHopResolver,
-  routeKey,
-  ruleKey,
+  toRouteKey,
+  toRuleKey,
 } from "./kernel-plan.ts"
 import type { KernelReport } from "./messages.ts"
 
@@ -108,8 +108,8 @@ function read(state: KernelRoutesState, { environment, log }: KernelContext): vo
   if (!ours.ok) return recordError(state, ours.error.message, log)
   const { routes, rules } = ours.value
   state.installed = {
-    routes: new Map(routes.map((route) => [routeKey(route), route])),
-    rules: new Map(rules.map((rule) => [ruleKey(rule), rule])),
+    routes: new Map(routes.map((route) => [toRouteKey(route), route])),
+    rules: new Map(rules.map((rule) => [toRuleKey(rule), rule])),
   }
 }
 
@@ -136,7 +136,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   const { routing } = context.environment
   const { desired, installed } = state
   if (routing === undefined || desired === undefined || installed === undefined) return
-  const plan = planKernel(desired.imports, desired.announced, createResolver(routing))
+  const plan = planKernelRoutes(desired.imports, desired.announced, createResolver(routing))
   state.plan = plan
   state.failed = 0
   state.error = undefined
@@ -195,16 +195,16 @@ function applyBatch(state: KernelRoutesState, context: KernelContext): void {
 function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, change: RoutingChange): void {
   switch (change.kind) {
     case "set-route":
-      installed.routes.set(routeKey(change.route), change.route)
+      installed.routes.set(toRouteKey(change.route), change.route)
       return
     case "remove-route":
-      installed.routes.delete(routeKey(change.route))
+      installed.routes.delete(toRouteKey(change.route))
       return
     case "set-rule":
-      installed.rules.set(ruleKey(change.rule), change.rule)
+      installed.rules.set(toRuleKey(change.rule), change.rule)
       return
     case "remove-rule":
-      installed.rules.delete(ruleKey(change.rule))
+      installed.rules.delete(toRuleKey(change.rule))
   }
 }
 

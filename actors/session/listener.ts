@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { familyOf, parseIp } from "../../protocols/ip.ts"
+import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
@@ -29,7 +29,7 @@ export interface ListenerNotice {
 }
 
 /** A peer that may connect, with the key that must sign its connection. */
-export interface Admission {
+export interface ConnectionAdmission {
   readonly name: string
   readonly address: string
   readonly key: TcpKey
@@ -39,7 +39,7 @@ export interface Admission {
 
 export type ListenerMessage =
   /** Sets the complete list of peers that may connect. */
-  | { readonly kind: "admit"; readonly admissions: readonly Admission[] }
+  | { readonly kind: "admit"; readonly admissions: readonly ConnectionAdmission[] }
   | {
       readonly kind: "accepted"
       readonly incoming: InboundConnection
@@ -56,7 +56,7 @@ interface ListenerState {
   readonly deviceIndex?: number | undefined
   readonly error?: string
   /** Allowed peers by address. */
-  readonly admitted: ReadonlyMap<string, Admission>
+  readonly admitted: ReadonlyMap<string, ConnectionAdmission>
   /** Addresses of the peers whose key is installed on the socket. */
   readonly keyed: ReadonlySet<string>
   readonly accepted: number
@@ -157,13 +157,13 @@ const logFields = ({ config: { at } }: ListenerState): Readonly<Record<string, u
 /** Installs each peer's key on the socket before admitting the peer, so that no connection is accepted unsigned. */
 function admit(
   state: ListenerState,
-  admissions: readonly Admission[],
+  admissions: readonly ConnectionAdmission[],
   context: Context<ListenerMessage>,
 ): ListenerState {
   const { listener } = state
-  const admitted = new Map<string, Admission>()
+  const admitted = new Map<string, ConnectionAdmission>()
   const keyed = new Set<string>()
-  const notify = ({ ref }: Admission, error: string | undefined): void =>
+  const notify = ({ ref }: ConnectionAdmission, error: string | undefined): void =>
     context.send(ref, omitUndefined({ kind: "listening", error }))
   for (const admission of admissions) {
     const { address, key, name } = admission
@@ -236,8 +236,8 @@ function report(state: ListenerState, context: Context<ListenerMessage>): Listen
 }
 
 /** Returns the wildcard address of the same family, or undefined if `address` is not an IP address. */
-export const wildcardFor = (address: string): "0.0.0.0" | "::" | undefined => {
+export const getWildcardAddress = (address: string): "0.0.0.0" | "::" | undefined => {
   const ip = parseIp(address)
   if (ip === undefined) return undefined
-  return familyOf(ip) === "ipv4" ? "0.0.0.0" : "::"
+  return getIpFamily(ip) === "ipv4" ? "0.0.0.0" : "::"
 }

@@ -1,20 +1,26 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { type Admission, listenerActor, type ListenerConfig, type ListenerMessage, wildcardFor } from "./listener.ts"
+import {
+  type ConnectionAdmission,
+  listenerActor,
+  type ListenerConfig,
+  type ListenerMessage,
+  getWildcardAddress,
+} from "./listener.ts"
 import type { DesiredPeer, ListenerReport } from "./messages.ts"
 import type { PeerMessage } from "./peer-state.ts"
-import { minimumTtlForHops } from "./transport.ts"
+import { computeMinimumTtl } from "./transport.ts"
 
 export interface ListenerEntry {
   readonly ref: ActorRef<ListenerMessage>
-  readonly admissions: readonly Admission[]
+  readonly admissions: readonly ConnectionAdmission[]
   readonly report?: ListenerReport
 }
 /** Listener actors by ID: `listener:FAMILY:PORT[:VRF]`. */
 export type Listeners = ReadonlyMap<string, ListenerEntry>
 
-type DesiredListener = Pick<ListenerConfig, "id" | "at"> & { readonly admissions: Admission[] }
+type DesiredListener = Pick<ListenerConfig, "id" | "at"> & { readonly admissions: ConnectionAdmission[] }
 
 /** Returns one listener for each family, port and VRF on which a peer may connect. */
 function desiredListeners(
@@ -24,7 +30,7 @@ function desiredListeners(
   const byId = new Map<string, DesiredListener>()
   for (const { name, session } of peers) {
     const { listenPort, address, vrf, password, authentication, ttlSecurityHops } = session
-    const wildcard = wildcardFor(address)
+    const wildcard = getWildcardAddress(address)
     const ref = refOf(name)
     if (listenPort === undefined || wildcard === undefined || ref === undefined) continue
     const id = ["listener", wildcard === "::" ? "ipv6" : "ipv4", listenPort, ...(vrf === undefined ? [] : [vrf])].join(
@@ -37,7 +43,7 @@ function desiredListeners(
       name,
       address,
       key: omitUndefined({ md5Password: password, authentication }),
-      ...(ttlSecurityHops === undefined ? {} : { minimumTtl: minimumTtlForHops(ttlSecurityHops) }),
+      ...(ttlSecurityHops === undefined ? {} : { minimumTtl: computeMinimumTtl(ttlSecurityHops) }),
       ref,
     })
   }

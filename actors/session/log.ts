@@ -27,13 +27,13 @@ export function logStateChange(log: Log, peer: DesiredPeer, change: Extract<Effe
 }
 
 /** Logs that a session ended with pending UPDATEs. The next session sends them. */
-export const logUnsent = (log: Log, peer: DesiredPeer, error: string): void =>
+export const logUnsentRoutes = (log: Log, peer: DesiredPeer, error: string): void =>
   log.error("failed to send BGP update", { op: "sendUpdate", ...keys(peer), error })
 
 /** Maximum number of refused prefixes that are logged individually. */
 const refusalsLogged = 10
 
-export function logRefused(
+export function logRefusedRoutes(
   log: Log,
   peer: DesiredPeer,
   before: readonly RefusedRoute[],

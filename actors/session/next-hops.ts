@@ -1,9 +1,9 @@
 import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
 import type { NextHop } from "../../protocols/bgp/rib-out.ts"
-import { type Family, familyOf, type Ip, parseIp, isLinkLocal } from "../../protocols/ip.ts"
-import { prefixAround } from "../../protocols/prefix.ts"
+import { type Family, getIpFamily, type Ip, parseIp, isLinkLocal } from "../../protocols/ip.ts"
+import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { SessionSettings } from "./messages.ts"
-import { sessionFamilies } from "./offer.ts"
+import { listSessionFamilies } from "./offer.ts"
 
 interface Facts {
   /** Our address on the connection. */
@@ -23,7 +23,7 @@ export function selectNextHops(facts: Facts): Readonly<Record<Family, NextHop>> 
 
 /** Returns true if a family differs from the connection's, so that its next hop must come from the interface. */
 export const needsInterfaceAddress = (settings: SessionSettings, local: Ip): boolean =>
-  sessionFamilies(settings).some((family) => family !== familyOf(local))
+  listSessionFamilies(settings).some((family) => family !== getIpFamily(local))
 
 /** Returns true if `next` is usable, and the previous next hop was unreachable or is gone from the interface. */
 export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAddresses: readonly string[]): boolean {
@@ -45,8 +45,8 @@ function nextHopOf(family: Family, facts: Facts): NextHop {
 /** Prefers an IPv4 next hop, which every router supports. */
 function ipv4Hop(facts: Facts): NextHop {
   const { local, negotiated } = facts
-  if (familyOf(local) === "ipv4") return { kind: "reachable", nextHop: local }
-  const own = addresses(facts).find((ip) => familyOf(ip) === "ipv4" && !isLinkLocal(ip))
+  if (getIpFamily(local) === "ipv4") return { kind: "reachable", nextHop: local }
+  const own = addresses(facts).find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
   if (own !== undefined && !isLinkLocal(local)) return { kind: "reachable", nextHop: own }
   if (negotiated.extendedNextHop) return ipv6Hop(facts)
   const reasons =
@@ -56,8 +56,8 @@ function ipv4Hop(facts: Facts): NextHop {
 
 function ipv6Hop(facts: Facts): NextHop {
   const { local, peer } = facts
-  const own = addresses(facts).filter((ip) => familyOf(ip) === "ipv6")
-  const global = familyOf(local) === "ipv6" && !isLinkLocal(local) ? local : own.find((ip) => !isLinkLocal(ip))
+  const own = addresses(facts).filter((ip) => getIpFamily(ip) === "ipv6")
+  const global = getIpFamily(local) === "ipv6" && !isLinkLocal(local) ? local : own.find((ip) => !isLinkLocal(ip))
   const link = isLinkLocal(local) ? local : own.find(isLinkLocal)
   if (global === undefined) {
     // FRR fills both next-hop fields with the link-local address, and routers that peer with MetalLB accept that form.
@@ -74,7 +74,9 @@ function isOnLink(local: Ip, peer: string): boolean {
   const ip = parseIp(peer.split("%")[0] ?? "")
   if (isLinkLocal(local) || ip === undefined) return isLinkLocal(local)
   return (
-    familyOf(ip) === "ipv6" && familyOf(local) === "ipv6" && prefixAround(ip, 64).text === prefixAround(local, 64).text
+    getIpFamily(ip) === "ipv6" &&
+    getIpFamily(local) === "ipv6" &&
+    toEnclosingPrefix(ip, 64).text === toEnclosingPrefix(local, 64).text
   )
 }
 

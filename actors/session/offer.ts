@@ -1,20 +1,20 @@
 import type { SessionOffer } from "../../protocols/bgp/session.ts"
-import { type Family, familyOf, parseIp } from "../../protocols/ip.ts"
+import { type Family, getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { SessionSettings } from "./messages.ts"
 
 /** Returns the family of the TCP connection. Unnumbered sessions use IPv6. */
 const transportOf = ({ address }: SessionSettings): Family => {
   const ip = parseIp(address)
-  return ip === undefined ? "ipv6" : familyOf(ip)
+  return ip === undefined ? "ipv6" : getIpFamily(ip)
 }
 
 /** Returns the address families to advertise to the peer. */
-export const sessionFamilies = (settings: SessionSettings): readonly Family[] =>
+export const listSessionFamilies = (settings: SessionSettings): readonly Family[] =>
   settings.families ?? [transportOf(settings)]
 
 /** Returns the capabilities for the OPEN to this peer. */
 export function selectCapabilities(settings: SessionSettings): SessionOffer {
-  const families = sessionFamilies(settings)
+  const families = listSessionFamilies(settings)
   const { gracefulRestart } = settings
   return {
     families,

@@ -1,5 +1,5 @@
 import { ceaseSubcode, errorCode } from "../../protocols/bgp/iana.ts"
-import { hardReset, notification } from "../../protocols/bgp/notification.ts"
+import { toHardReset, createNotification } from "../../protocols/bgp/notification.ts"
 import type { Event, Session } from "../../protocols/bgp/session.ts"
 import type { BfdPathState } from "./messages.ts"
 
@@ -7,7 +7,7 @@ import type { BfdPathState } from "./messages.ts"
  * Converts a BFD state change to BGP events (RFC 5882 §4.3). BGP does not wait for BFD, because the peer may not run
  * it.
  */
-export function eventsForBfdChange(
+export function toSessionEvents(
   before: BfdPathState | undefined,
   now: BfdPathState,
   session: Session | undefined,
@@ -25,7 +25,7 @@ const tryNow: Event = { kind: "retry-timer" }
 
 /** Builds Cease/BFD Down (RFC 9384 §3). It is a Hard Reset if the peer would otherwise keep the routes (RFC 8538). */
 function bfdDownEvent({ negotiated }: Session): Event {
-  const plain = notification(errorCode.cease, ceaseSubcode.bfdDown)
-  const { code, subcode, data } = negotiated?.gracefulRestart?.notifications === true ? hardReset(plain) : plain
+  const plain = createNotification(errorCode.cease, ceaseSubcode.bfdDown)
+  const { code, subcode, data } = negotiated?.gracefulRestart?.notifications === true ? toHardReset(plain) : plain
   return { kind: "protocol-error", error: { code, subcode, data, reasons: "BFD lost the path to the peer" } }
 }

@@ -3,11 +3,11 @@ import { describeDownReason, type SessionDownReason } from "../../protocols/bgp/
 import type { Family } from "../../protocols/ip.ts"
 import { setDesiredRoutes, type AdjRibOut, createAdjRibOut, sendUpdateBatch, markForRefresh } from "./adj-rib-out.ts"
 import { type BgpConnection, type ConnectionHandlers, openConnection } from "./connection.ts"
-import { createImportState, maxPrefixesNotification } from "./import-state.ts"
-import { endImports, importUpdate } from "./peer-imports.ts"
-import { logStateChange, logRefused, logUnsent } from "./log.ts"
-import { connectionOf, type PeerContext, type PeerState } from "./peer-state.ts"
-import { capabilitiesIn, notificationIn } from "./report.ts"
+import { createImportState, buildMaxPrefixesNotification } from "./import-state.ts"
+import { endImports, importPeerUpdate } from "./peer-imports.ts"
+import { logStateChange, logRefusedRoutes, logUnsentRoutes } from "./log.ts"
+import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
+import { listCapabilities, extractLastNotification } from "./report.ts"
 import { needsInterfaceAddress, shouldReplaceNextHop } from "./next-hops.ts"
 import { buildRouteContext } from "./routes.ts"
 
@@ -15,21 +15,25 @@ import { buildRouteContext } from "./routes.ts"
 export function stepSession(state: PeerState, event: Event, context: PeerContext): PeerState {
   if (state.session === undefined) return state
   const [session, effects] = step(state.session, event, context.environment.random.u32())
-  const opens = event.kind === "open" ? { ...state.opens, received: capabilitiesIn(event.open) } : state.opens
+  const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
   const next = effects.reduce<PeerState>((so, effect) => performEffect(so, effect, context), {
     ...state,
     session,
     opens,
   })
   const surplus =
-    event.kind === "update" && event.update !== undefined ? importUpdate(next, event.update, context) : undefined
+    event.kind === "update" && event.update !== undefined ? importPeerUpdate(next, event.update, context) : undefined
   return surplus === undefined ? next : stopForPrefixLimit(surplus, next, context)
 }
 
 /** Shuts the session down because the peer exceeded its prefix limit. */
 function stopForPrefixLimit(family: Family, state: PeerState, context: PeerContext): PeerState {
   const maximum = state.importing?.settings.maximum ?? 0
-  const ended = stepSession(state, { kind: "stop", notification: maxPrefixesNotification(family, maximum) }, context)
+  const ended = stepSession(
+    state,
+    { kind: "stop", notification: buildMaxPrefixesNotification(family, maximum) },
+    context,
+  )
   const lastError = `the peer exceeded the import limit of ${maximum} routes; the session stays down until its settings change`
   return { ...ended, lastError }
 }
@@ -39,10 +43,10 @@ export function performEffect(state: PeerState, effect: Effect, context: PeerCon
     case "connect":
       return connect(state, context)
     case "send":
-      connectionOf(state)?.send(effect.message)
-      return effect.message.kind === "open" ? { ...state, opens: { offered: capabilitiesIn(effect.message) } } : state
+      getConnection(state)?.send(effect.message)
+      return effect.message.kind === "open" ? { ...state, opens: { offered: listCapabilities(effect.message) } } : state
     case "close": {
-      connectionOf(state)?.finish()
+      getConnection(state)?.finish()
       const { connection: _, ...rest } = state
       return rest
     }
@@ -65,18 +69,18 @@ function connect(state: PeerState, context: PeerContext): PeerState {
   const connection = openConnection(
     context.environment,
     state.target,
-    connectionOptionsOf(state),
-    connectionHandlersFor(id, context),
+    getConnectionOptions(state),
+    createConnectionHandlers(id, context),
   )
   return { ...withConnection(state, id, connection), connection: id, byPeer: false }
 }
 
-export const connectionOptionsOf = ({ counters, desired }: PeerState) => ({
+export const getConnectionOptions = ({ counters, desired }: PeerState) => ({
   counters,
   keepUpdates: desired?.session.import !== undefined,
 })
 
-export const connectionHandlersFor = (id: number, context: PeerContext): ConnectionHandlers => ({
+export const createConnectionHandlers = (id: number, context: PeerContext): ConnectionHandlers => ({
   events: (events) => context.send(context.self, { kind: "received", connection: id, events }),
   drained: () => context.send(context.self, { kind: "drained", connection: id }),
   onClosed: () => context.send(context.self, { kind: "gone", connection: id }),
@@ -99,13 +103,13 @@ function onStateChanged(
   const downs = state.downs + Number(effect.from === "established")
   const lost = effect.from === "established" ? { lostMs: sinceMs } : {}
   const next = withLastError(
-    { ...state, sinceMs, ups, downs, ...lost, ...notificationIn(effect.reason, sinceMs) },
+    { ...state, sinceMs, ups, downs, ...lost, ...extractLastNotification(effect.reason, sinceMs) },
     effect.reason,
   )
   if (effect.to === "established") return establish(next, context)
   if (effect.from !== "established") return next
   if (state.desired !== undefined && state.ribOut?.pending !== undefined) {
-    logUnsent(context.log, state.desired, next.lastError ?? "session ended")
+    logUnsentRoutes(context.log, state.desired, next.lastError ?? "session ended")
   }
   for (const timer of ["pump", "next-hops", "route-refresh ipv4", "route-refresh ipv6"]) context.timers.cancel(timer)
   const { ribOut: _, ...rest } = next
@@ -123,7 +127,7 @@ function withLastError(state: PeerState, reason: SessionDownReason | undefined):
 
 function establish(state: PeerState, context: PeerContext): PeerState {
   const { desired, session } = state
-  const connection = connectionOf(state)
+  const connection = getConnection(state)
   const local = connection?.local
   const negotiated = session?.negotiated
   if (local === undefined || negotiated === undefined || desired === undefined) return state
@@ -143,7 +147,7 @@ const nextHopCheckMs = 5_000
 /** Readvertises a family if the interface has gained or replaced the address that serves as its next hop. */
 export function recheckNextHops(state: PeerState, context: PeerContext): PeerState {
   const { ribOut, desired, session } = state
-  const connection = connectionOf(state)
+  const connection = getConnection(state)
   const negotiated = session?.negotiated
   if (ribOut === undefined || desired === undefined || connection === undefined) return state
   const { local, interfaceAddresses } = connection
@@ -166,7 +170,7 @@ const minRefreshIntervalMs = 1_000
 
 export function handleRouteRefresh(state: PeerState, family: Family, context: PeerContext): PeerState {
   const { ribOut, session } = state
-  const connection = connectionOf(state)
+  const connection = getConnection(state)
   if (ribOut === undefined || connection === undefined) return state
   const nowMs = context.environment.clock.monotonicMs()
   const before = ribOut.lastRefresh.get(family)
@@ -188,12 +192,12 @@ export function advertiseRoutes(state: PeerState, context: PeerContext): PeerSta
   const { ribOut, desired } = state
   if (ribOut === undefined || desired === undefined) return state
   const aimed = setDesiredRoutes(ribOut, [...desired.routes, ...(state.gracefulShutdownRoutes ?? [])])
-  logRefused(context.log, desired, ribOut.refused, aimed.refused)
+  logRefusedRoutes(context.log, desired, ribOut.refused, aimed.refused)
   return flushUpdates({ ...state, ribOut: aimed }, context)
 }
 
 export function flushUpdates(state: PeerState, context: PeerContext): PeerState {
-  const connection = connectionOf(state)
+  const connection = getConnection(state)
   if (state.ribOut === undefined || connection === undefined) return state
   const { ribOut, updatesSent, hasMore } = sendUpdateBatch(state.ribOut, connection)
   if (hasMore) context.timers.set("pump", 0, { kind: "pump" })

@@ -4,9 +4,9 @@ import { importUpdate as learn } from "../../protocols/bgp/rib-in.ts"
 import type { ReceivedUpdate } from "../../protocols/bgp/update.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family } from "../../protocols/ip.ts"
-import { importsOf } from "./import-state.ts"
+import { collectPeerImports } from "./import-state.ts"
 import { logPrefixLimit } from "./log.ts"
-import { connectionOf, type PeerContext, type PeerState } from "./peer-state.ts"
+import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
 
 /** Debounce delay, because UPDATEs arrive in bursts. */
 const debounceMs = 20
@@ -14,7 +14,7 @@ const debounceMs = 20
 const refreshDelayMs = 2_000
 
 /** Stores the routes of an UPDATE. Returns the family that exceeds its prefix limit, if that must end the session. */
-export function importUpdate(state: PeerState, update: ReceivedUpdate, context: PeerContext): Family | undefined {
+export function importPeerUpdate(state: PeerState, update: ReceivedUpdate, context: PeerContext): Family | undefined {
   const { importing, desired } = state
   if (importing === undefined || desired === undefined) return undefined
   const { rib, policy, settings, publication } = importing
@@ -33,7 +33,7 @@ export function publishImports(state: PeerState, context: PeerContext): PeerStat
   const { importing, desired, session, config } = state
   if (desired === undefined || importing === undefined) return state
   importing.publication.due = false
-  const imports = importsOf(config.name, desired.session, importing, session?.negotiated)
+  const imports = collectPeerImports(config.name, desired.session, importing, session?.negotiated)
   context.send(config.parent, omitUndefined({ kind: "imports", name: config.name, imports }))
   const hasCapacity = importing.rib.surplus && importing.rib.routes.size < importing.settings.maximum
   if (hasCapacity) context.timers.set("request-refresh", refreshDelayMs, { kind: "request-refresh" })
@@ -43,7 +43,7 @@ export function publishImports(state: PeerState, context: PeerContext): PeerStat
 /** Sends a ROUTE-REFRESH (RFC 2918), because routes that exceeded the limit may fit now. */
 export function requestRouteRefresh(state: PeerState): PeerState {
   const { importing, session } = state
-  const connection = connectionOf(state)
+  const connection = getConnection(state)
   if (importing === undefined || connection === undefined || session?.negotiated?.routeRefresh === "no") return state
   importing.rib.surplus = false
   for (const family of session?.negotiated?.families ?? []) {

@@ -20,7 +20,7 @@ import type {
   SessionReport,
 } from "./messages.ts"
 import type { OpenCapabilities } from "./report.ts"
-import type { SecondSession, SecondTimerMessage } from "./second-session.ts"
+import type { CollidingSession, CollidingSessionTimerMessage } from "./second-session.ts"
 import type { ConnectBackoff } from "./settings.ts"
 
 export interface PeerConfig {
@@ -52,7 +52,7 @@ export type PeerCommand =
 
 export type PeerMessage =
   | PeerCommand
-  | SecondTimerMessage
+  | CollidingSessionTimerMessage
   /** The peer has opened a connection to this node. */
   | { readonly kind: "incoming"; readonly incoming: InboundConnection }
   /** The state of the listener for this peer. `error` is set if the peer cannot connect. */
@@ -87,7 +87,7 @@ export interface PeerState {
   /** The session's connection is inbound. */
   readonly byPeer?: boolean
   /** A colliding connection, until the collision is resolved. */
-  readonly second?: SecondSession
+  readonly second?: CollidingSession
   /** All open connections, including those that are only flushing their last message. */
   readonly open: ReadonlyMap<number, BgpConnection>
   readonly connections: number
@@ -121,5 +121,5 @@ export interface PeerState {
 
 export type PeerContext = Context<PeerMessage>
 
-export const connectionOf = (state: PeerState): BgpConnection | undefined =>
+export const getConnection = (state: PeerState): BgpConnection | undefined =>
   state.connection === undefined ? undefined : state.open.get(state.connection)

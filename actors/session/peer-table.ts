@@ -1,7 +1,7 @@
 import type { Context } from "../../supervision/actor.ts"
 import { Replica } from "../../supervision/desired-state.ts"
 import type { DesiredPeer, PeerList, PeersUpdate, PrefixRoutes, RouteGroup } from "./messages.ts"
-import { patchGroups, routesOfSession } from "./route-groups.ts"
+import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 
 /** With more changed prefixes, it is cheaper to group and sort all routes again. */
 const maxPatchedPrefixes = 256
@@ -25,8 +25,8 @@ export class PeerTable {
       const groups = known.get(peer.name)
       const routes =
         groups === undefined
-          ? routesOfSession(peer.name, [...entries.values()].flat())
-          : patchGroups(groups, routesOfSession(peer.name, removed), routesOfSession(peer.name, added))
+          ? groupRoutesForPeer(peer.name, [...entries.values()].flat())
+          : patchRouteGroups(groups, groupRoutesForPeer(peer.name, removed), groupRoutesForPeer(peer.name, added))
       return { ...peer, routes }
     })
     return this.#peers.map((peer) => ({ ...peer, routes: withDefaultLocalPref(peer, peer.routes) }))

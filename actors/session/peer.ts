@@ -1,21 +1,21 @@
 import { isDeepStrictEqual } from "node:util"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { cease, type Notification } from "../../protocols/bgp/notification.ts"
+import { createCease, type Notification } from "../../protocols/bgp/notification.ts"
 import { emptyRejectionCounts } from "../../protocols/bgp/rib-in.ts"
-import { newSession } from "../../protocols/bgp/session.ts"
+import { createSession } from "../../protocols/bgp/session.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { createMessageCounters } from "./counters.ts"
 import type { DesiredPeer } from "./messages.ts"
 import { selectCapabilities } from "./offer.ts"
-import { eventsForBfdChange } from "./path.ts"
+import { toSessionEvents } from "./path.ts"
 import { advertiseRoutes, recheckNextHops, handleRouteRefresh, flushUpdates } from "./peer-effects.ts"
 import { requestRouteRefresh, publishImports } from "./peer-imports.ts"
-import { connectionOf, type PeerConfig, type PeerContext, type PeerMessage, type PeerState } from "./peer-state.ts"
+import { getConnection, type PeerConfig, type PeerContext, type PeerMessage, type PeerState } from "./peer-state.ts"
 import { buildSessionReport } from "./report.ts"
 import { buildRoutesReport } from "./routes-report.ts"
-import { gracefulShutdownRoutes, findDrainingRoutes } from "./routes.ts"
+import { tagGracefulShutdown, findDrainingRoutes } from "./routes.ts"
 import { resolveBgpSession, hasSameKeys, isSameRouter, hasSameSettings } from "./settings.ts"
-import { dispatchEvent, dispatchSecondEvent, onInboundConnection } from "./collision.ts"
+import { dispatchEvent, dispatchCollidingSessionEvent, onInboundConnection } from "./collision.ts"
 
 /*
  *           desired, close                       events of the session
@@ -55,7 +55,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "close-for-restart":
       return notifyIfClosed(dispatchEvent({ ...state, closing: true }, { kind: "stop" }, context), context)
     case "path":
-      return eventsForBfdChange(state.path, message.path, state.session).reduce<PeerState>(
+      return toSessionEvents(state.path, message.path, state.session).reduce<PeerState>(
         (next, event) => dispatchEvent(next, event, context),
         { ...state, path: message.path },
       )
@@ -82,7 +82,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "listening":
       return onListenerStatus(state, message.error)
     case "second-timer":
-      return dispatchSecondEvent(state, { kind: `${message.timer}-timer` }, context)
+      return dispatchCollidingSessionEvent(state, { kind: `${message.timer}-timer` }, context)
     case "timer":
       return dispatchEvent(state, { kind: `${message.timer}-timer` }, context)
     case "received":
@@ -93,7 +93,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
           next.connection === message.connection
             ? dispatchEvent(next, event, context)
             : next.second?.connection === message.connection
-              ? dispatchSecondEvent(next, event, context)
+              ? dispatchCollidingSessionEvent(next, event, context)
               : next,
         state,
       )
@@ -123,12 +123,16 @@ function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): P
   if (before !== undefined && hasSameSettings(before.session, peer.session))
     return advertiseRoutes(withGracefulShutdown(next, before, context), context)
   const plan = resolveBgpSession(peer.session, state.config.retry, context.environment.network)
-  const { session, target: _target, ...stopped } = stopSession(next, cease(ceaseSubcodeFor(before, peer)), context)
+  const {
+    session,
+    target: _target,
+    ...stopped
+  } = stopSession(next, createCease(ceaseSubcodeFor(before, peer)), context)
   if (!plan.ok) return { ...stopped, lastError: plan.error }
   const fresh: PeerState = {
     ...stopped,
     session: {
-      ...newSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
+      ...createSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
       known: session?.known ?? false,
     },
     target: plan.value.target,
@@ -174,7 +178,7 @@ function close(state: PeerState, notification: Notification, drainMs: number, co
   }
   context.timers.set("drain", drainMs, { kind: "drained-out", notification })
   return advertiseRoutes(
-    { ...state, desired: { ...desired, routes: desired.routes.map(gracefulShutdownRoutes) } },
+    { ...state, desired: { ...desired, routes: desired.routes.map(tagGracefulShutdown) } },
     context,
   )
 }
@@ -200,7 +204,7 @@ function onListenerStatus(state: PeerState, error: string | undefined): PeerStat
 function report(state: PeerState, context: PeerContext): PeerState {
   const { desired, reported, config } = state
   if (desired === undefined) return state
-  const connection = connectionOf(state)
+  const connection = getConnection(state)
   const ends = { local: connection?.localEnd, remote: connection?.remoteEnd }
   const waiting = state.session?.state !== "established" && state.listenError !== undefined
   const trouble = waiting ? { lastError: state.listenError } : {}

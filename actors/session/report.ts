@@ -1,13 +1,13 @@
 import type { RejectionCounts } from "../../protocols/bgp/rib-in.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
-import { capabilityCodeOf, describeCapability } from "../../protocols/bgp/capability-text.ts"
+import { getCapabilityCode, describeCapability } from "../../protocols/bgp/capability-text.ts"
 import type { Open } from "../../protocols/bgp/open.ts"
-import { keepaliveSecondsOf, type Session } from "../../protocols/bgp/session.ts"
+import { getKeepaliveSeconds, type Session } from "../../protocols/bgp/session.ts"
 import type { SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { MessageCounters } from "./counters.ts"
-import { type ImportState, importReport } from "./import-state.ts"
+import { type ImportState, buildImportReport } from "./import-state.ts"
 import type { Endpoint } from "../../supervision/environment.ts"
 import type {
   CapabilityReport,
@@ -77,14 +77,14 @@ function importedIn(
   importing: ImportState | undefined,
   rejected: RejectionCounts,
 ): Pick<SessionReport, "imported"> {
-  return settings === undefined ? {} : { imported: importReport(settings, importing, rejected) }
+  return settings === undefined ? {} : { imported: buildImportReport(settings, importing, rejected) }
 }
 
 /** An OPEN can hold two thousand capabilities. Real routers send fewer than twenty. */
 const maxCapabilities = 64
 
-export const capabilitiesIn = ({ capabilities }: Open): readonly CapabilityReport[] =>
-  capabilities.slice(0, maxCapabilities).map((one) => ({ code: capabilityCodeOf(one), text: describeCapability(one) }))
+export const listCapabilities = ({ capabilities }: Open): readonly CapabilityReport[] =>
+  capabilities.slice(0, maxCapabilities).map((one) => ({ code: getCapabilityCode(one), text: describeCapability(one) }))
 
 function transportOf(
   settings: SessionSettings,
@@ -111,7 +111,7 @@ function buildNegotiatedReport(session: Session | undefined): Pick<SessionReport
       peerASN,
       peerRouterId: peerIdentifier,
       holdSeconds,
-      keepaliveSeconds: keepaliveSecondsOf(session),
+      keepaliveSeconds: getKeepaliveSeconds(session),
       families,
       fourOctetAs: fourOctet,
       extendedMessage,
@@ -124,7 +124,7 @@ function buildNegotiatedReport(session: Session | undefined): Pick<SessionReport
 }
 
 /** Returns the NOTIFICATION that caused a change of state, if any. */
-export function notificationIn(
+export function extractLastNotification(
   reason: SessionDownReason | undefined,
   atMs: number,
 ): Pick<SessionReport, "lastNotification"> {

@@ -8,7 +8,7 @@ type Attributes = Omit<RouteGroup, "prefixes">
  * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged: the union
  * of the communities, the first LOCAL_PREF, the lowest MED and the shortest prepend.
  */
-export function routesOfSession(peer: string, advertised: Iterable<AdvertisedRoute>): readonly RouteGroup[] {
+export function groupRoutesForPeer(peer: string, advertised: Iterable<AdvertisedRoute>): readonly RouteGroup[] {
   const byPrefix = new Map<string, Attributes>()
   for (const route of advertised) {
     const { prefix, peers } = route
@@ -33,7 +33,7 @@ const groupKey = ({ localPref, communities, med, prepend }: Attributes): string 
   `${localPref} ${communities.join(" ")} ${med ?? ""} ${prepend ?? ""}`
 
 /** Returns `groups` without the prefixes of `removed` and with those of `added`. Groups that do not change keep their identity. */
-export function patchGroups(
+export function patchRouteGroups(
   groups: readonly RouteGroup[],
   removed: readonly RouteGroup[],
   added: readonly RouteGroup[],

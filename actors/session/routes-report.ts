@@ -1,15 +1,15 @@
-import { ribView } from "../../protocols/bgp/rib-view.ts"
+import { buildRibView } from "../../protocols/bgp/rib-view.ts"
 import type { Family } from "../../protocols/ip.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { DesiredPeer, RoutesReport } from "./messages.ts"
-import { sessionFamilies } from "./offer.ts"
+import { listSessionFamilies } from "./offer.ts"
 
 export const noRoutes: RoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
 
 /** Lists the sent, pending and refused routes of a peer. It is computed on request. */
 export function buildRoutesReport(desired: DesiredPeer | undefined, ribOut: AdjRibOut | undefined): RoutesReport {
   if (desired === undefined) return noRoutes
-  const families = sessionFamilies(desired.session)
+  const families = listSessionFamilies(desired.session)
   const refused = new Map(ribOut?.refused.map(({ prefix, reasons }) => [prefix, reasons]))
   const familyIn = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
   const skipped = (prefix: string): boolean => refused.has(prefix) || !families.includes(familyIn(prefix))
@@ -19,7 +19,7 @@ export function buildRoutesReport(desired: DesiredPeer | undefined, ribOut: AdjR
     nextHops: Object.fromEntries(
       hops.flatMap(([family, hop]) => (hop.kind === "reachable" ? [[family, hop.nextHop] as const] : [])),
     ),
-    groups: ribView(desired.routes, ribOut?.sent ?? new Map(), skipped),
+    groups: buildRibView(desired.routes, ribOut?.sent ?? new Map(), skipped),
     refused: ribOut?.refused ?? [],
   }
 }

@@ -1,10 +1,10 @@
 import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
-import { extendedLength, maximumLength } from "../../protocols/bgp/packet.ts"
+import { maxExtendedMessageLength, maxMessageLength } from "../../protocols/bgp/packet.ts"
 import type { RouteContext } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { RouteGroup, SessionSettings } from "./messages.ts"
 import { selectNextHops } from "./next-hops.ts"
-import { sessionFamilies } from "./offer.ts"
+import { listSessionFamilies } from "./offer.ts"
 
 interface Ends {
   readonly local: Ip
@@ -20,12 +20,12 @@ export const buildRouteContext = (
   myASN: settings.myASN,
   peerASN: negotiated.peerASN,
   fourOctet: negotiated.fourOctet,
-  limit: negotiated.extendedMessage ? extendedLength : maximumLength,
+  limit: negotiated.extendedMessage ? maxExtendedMessageLength : maxMessageLength,
   nextHops: selectNextHops({
     local,
     peer: settings.address,
     interfaceAddresses,
-    families: sessionFamilies(settings),
+    families: listSessionFamilies(settings),
     negotiated,
   }),
 })
@@ -34,7 +34,7 @@ export const buildRouteContext = (
 const gracefulShutdown = "65535:0"
 
 /** Gives routes the lowest preference: LOCAL_PREF 0 for iBGP, and the GRACEFUL_SHUTDOWN community for eBGP. */
-export const gracefulShutdownRoutes = (group: RouteGroup): RouteGroup => ({
+export const tagGracefulShutdown = (group: RouteGroup): RouteGroup => ({
   ...group,
   localPref: 0,
   communities: [...new Set([...group.communities, gracefulShutdown])],
@@ -48,13 +48,13 @@ export function findDrainingRoutes(
   const stay = new Set(wanted.flatMap(({ prefixes }) => prefixes))
   return before.flatMap((group) => {
     const prefixes = group.prefixes.filter((prefix) => !stay.has(prefix))
-    return prefixes.length === 0 ? [] : [gracefulShutdownRoutes({ ...group, prefixes })]
+    return prefixes.length === 0 ? [] : [tagGracefulShutdown({ ...group, prefixes })]
   })
 }
 
 /** Counts the prefixes in the peer's address families. */
 export function countPrefixes(settings: SessionSettings, routes: readonly RouteGroup[]): number {
-  const families = sessionFamilies(settings)
+  const families = listSessionFamilies(settings)
   const all = routes.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
   if (families.length === 2) return all
   const ipv6 = families.includes("ipv6")

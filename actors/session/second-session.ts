@@ -1,7 +1,7 @@
 import {
   type Effect,
   type Event,
-  newSession,
+  createSession,
   type Session,
   type SessionConfig,
   step,
@@ -13,35 +13,39 @@ import type { BgpConnection } from "./connection.ts"
  * The session on an inbound connection that arrived while this node was also connecting. It exists until the collision is
  * resolved (RFC 4271 §6.8, `protocols/bgp/collision.ts`).
  */
-export interface SecondSession {
+export interface CollidingSession {
   readonly session: Session
   /** The connection's key in `PeerState.open`. */
   readonly connection: number
 }
 
-export type SecondTimer = "hold" | "keepalive"
+export type CollidingSessionTimer = "hold" | "keepalive"
 
-const names: Readonly<Record<SecondTimer, string>> = { hold: "second-hold", keepalive: "second-keepalive" }
+const names: Readonly<Record<CollidingSessionTimer, string>> = { hold: "second-hold", keepalive: "second-keepalive" }
 
 /** A timer of the second session has expired. */
-export interface SecondTimerMessage {
+export interface CollidingSessionTimerMessage {
   readonly kind: "second-timer"
-  readonly timer: SecondTimer
+  readonly timer: CollidingSessionTimer
 }
 
 /** Creates a second session in the Active state. */
-export const createSecondSession = (config: SessionConfig, known: boolean, connection: number): SecondSession => ({
-  session: { ...newSession({ ...config, passive: true }), started: true, known, state: "active" },
+export const createCollidingSession = (
+  config: SessionConfig,
+  known: boolean,
+  connection: number,
+): CollidingSession => ({
+  session: { ...createSession({ ...config, passive: true }), started: true, known, state: "active" },
   connection,
 })
 
 /** Passes an event to the second session. Returns undefined if that closes it. */
-export function stepSecondSession(
-  { session: before, connection: number }: SecondSession,
+export function stepCollidingSession(
+  { session: before, connection: number }: CollidingSession,
   event: Event,
   connection: BgpConnection | undefined,
-  context: Context<SecondTimerMessage>,
-): SecondSession | undefined {
+  context: Context<CollidingSessionTimerMessage>,
+): CollidingSession | undefined {
   const [session, effects] = step(before, event, context.environment.random.u32())
   let isClosed = false
   for (const effect of effects) isClosed = perform(effect, connection, context) || isClosed
@@ -49,7 +53,11 @@ export function stepSecondSession(
 }
 
 /** Performs an effect. Returns true if the second session has ended. That session never reconnects or advertises routes. */
-function perform(effect: Effect, connection: BgpConnection | undefined, context: Context<SecondTimerMessage>): boolean {
+function perform(
+  effect: Effect,
+  connection: BgpConnection | undefined,
+  context: Context<CollidingSessionTimerMessage>,
+): boolean {
   switch (effect.kind) {
     case "send":
       connection?.send(effect.message)
@@ -65,7 +73,7 @@ function perform(effect: Effect, connection: BgpConnection | undefined, context:
       return false
     }
     case "cancel-timers":
-      cancelSecondTimers(context)
+      cancelCollidingSessionTimers(context)
       return false
     case "connect":
     case "refresh":
@@ -74,6 +82,6 @@ function perform(effect: Effect, connection: BgpConnection | undefined, context:
   }
 }
 
-export function cancelSecondTimers({ timers }: Context<SecondTimerMessage>): void {
+export function cancelCollidingSessionTimers({ timers }: Context<CollidingSessionTimerMessage>): void {
   for (const name of Object.values(names)) timers.cancel(name)
 }

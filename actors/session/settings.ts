@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { SessionConfig } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Network, TcpTarget } from "../../supervision/environment.ts"
 import type { SessionSettings } from "./messages.ts"
@@ -9,7 +9,7 @@ import { resolveTcpTarget } from "./transport.ts"
 
 export type ConnectBackoff = SessionConfig["retry"]
 /** MetalLB's connect back-off: 0, 1, 2, 4 … 120 seconds. */
-export const defaultRetry: ConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
+export const defaultConnectBackoff: ConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
 
 /** The maximum time for which a passive session refuses its peer after a failure. */
 const maxPassiveIdleMs = 8_000
@@ -54,7 +54,7 @@ export function resolveBgpSession(
 
 function isIpv4(text: string): boolean {
   const ip = parseIp(text)
-  return ip !== undefined && ip === text && familyOf(ip) === "ipv4"
+  return ip !== undefined && ip === text && getIpFamily(ip) === "ipv4"
 }
 
 export const hasSameSettings = (a: SessionSettings, b: SessionSettings): boolean => isDeepStrictEqual(a, b)

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { familyOf, parseIp } from "../../protocols/ip.ts"
+import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Network, TcpTarget } from "../../supervision/environment.ts"
 import type { SessionSettings } from "./messages.ts"
@@ -69,7 +69,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
       // An interface takes precedence over the VRF, because it already belongs to one.
       device: bound,
       ttl: ttlSecurityHops === undefined ? undefined : maxTtl,
-      minimumTtl: ttlSecurityHops === undefined ? undefined : minimumTtlForHops(ttlSecurityHops),
+      minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtl(ttlSecurityHops),
     }),
   )
 }
@@ -79,11 +79,11 @@ export const isUnnumbered = ({ address, interface: device }: SessionSettings): b
   device !== undefined && address === device
 
 /** Returns the lowest TTL to accept from a peer that is `hops` away (RFC 5082 §3). */
-export const minimumTtlForHops = (hops: number): number => maxTtl + 1 - hops
+export const computeMinimumTtl = (hops: number): number => maxTtl + 1 - hops
 
 function familyIn(text: string): "ipv4" | "ipv6" | undefined {
   const ip = parseIp(text)
-  return ip === text ? familyOf(ip) : undefined
+  return ip === text ? getIpFamily(ip) : undefined
 }
 
 /** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6). */

@@ -1,5 +1,12 @@
 import { existsSync, readFileSync } from "node:fs"
-import { apiSocket, isLabName, isLabRootTrusted, labDirectory, labOfKubeconfig, runningLabs } from "./local-labs.ts"
+import {
+  getApiSocketPath,
+  isLabName,
+  isLabRootTrusted,
+  getLabDirectory,
+  findLabByKubeconfig,
+  listRunningLabs,
+} from "./local-labs.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -33,19 +40,19 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
     const place = selectLab(lab)
     if (isLabName(lab) && isLabRootTrusted() && existsSync(place.kubeconfig))
       return place.lab === undefined ? place : { ...place, context: labContext }
-    const running = runningLabs()
+    const running = listRunningLabs()
     const others = running.length === 0 ? "No lab is running." : `Available: ${running.join(", ")}.`
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
   const usual = kubeconfig === undefined ? findDefaultConfig() : [kubeconfig]
   if (usual === undefined && context === undefined) {
-    const running = runningLabs()
+    const running = listRunningLabs()
     if (running.length > 1)
       throw new UserError(`Several labs are running. Select one with --lab: ${running.join(", ")}`)
     return running[0] === undefined ? {} : selectLab(running[0])
   }
   const [file, ...others] = usual === "pod" || usual === undefined ? [] : usual
-  const owner = file === undefined || others.length > 0 ? undefined : labOfKubeconfig(file)
+  const owner = file === undefined || others.length > 0 ? undefined : findLabByKubeconfig(file)
   const isLab = file !== undefined && owner !== undefined && (context ?? currentContextOf(file)) === labContext
   return {
     ...(isLab && selectLab(owner)),
@@ -67,9 +74,9 @@ function currentContextOf(file: string): string | undefined {
 
 /** Selects a lab's kubeconfig. `npm run cluster` has such a directory too, but is not a lab: its daemons run in Pods. */
 function selectLab(name: string) {
-  const directory = labDirectory(name)
+  const directory = getLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`
-  return existsSync(apiSocket({ directory })) ? { lab: name, kubeconfig } : { kubeconfig }
+  return existsSync(getApiSocketPath({ directory })) ? { lab: name, kubeconfig } : { kubeconfig }
 }
 
 /**

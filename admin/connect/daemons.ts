@@ -1,10 +1,10 @@
 import fs from "node:fs"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { pods } from "../../kubernetes/client/collections.ts"
+import { podCollection } from "../../kubernetes/client/collections.ts"
 import { requestDebugToken } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
 import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
-import { debugSocket, labDirectory, labTitle } from "./local-labs.ts"
+import { getDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
 import { type DaemonPod, selectDaemonPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { DebugEndpoint, TokenSource } from "./debug-client.ts"
@@ -50,7 +50,7 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundD
   }
   const place = await selectCluster(options)
   if (place.lab !== undefined) {
-    const daemons = filterByNode(node, labDaemons(place.lab), labTitle(place.lab))
+    const daemons = filterByNode(node, labDaemons(place.lab), formatLabTitle(place.lab))
     return use({ daemons, missing: [], lab: place.lab })
   }
   if (isLocalSpeaker(options, place)) {
@@ -92,7 +92,7 @@ async function clusterDaemons(
   { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonOptions,
 ): Promise<FoundDaemons> {
   const location = `namespace ${namespace} of ${cluster.context || cluster.server}`
-  const listed = await listCollection(cluster, pods(namespace, ""))
+  const listed = await listCollection(cluster, podCollection(namespace, ""))
   if ("failure" in listed) throw new UserError(`cannot list the Pods of ${location}: ${listed.failure}`)
   const all = selectDaemonPods(listed.objects)
   if (all.length === 0)
@@ -167,14 +167,14 @@ const socketEnding = ".debug.sock"
 
 function labDaemons(lab: string): readonly Daemon[] {
   return fs
-    .readdirSync(labDirectory(lab))
+    .readdirSync(getLabDirectory(lab))
     .filter((file) => file.endsWith(socketEnding))
     .sort()
     .map((file) => file.slice(0, -socketEnding.length))
     .map((name) => ({
       name,
       component: name === "controller" ? "controller" : "speaker",
-      at: debugSocket({ directory: labDirectory(lab) }, name),
+      at: getDebugSocketPath({ directory: getLabDirectory(lab) }, name),
     }))
 }
 

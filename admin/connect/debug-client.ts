@@ -2,7 +2,7 @@ import http from "node:http"
 import type { Duplex } from "node:stream"
 import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import type { ServiceStatus, SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
-import type { Captured } from "../../actors/capture/messages.ts"
+import type { CapturedFrames } from "../../actors/capture/messages.ts"
 import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
 import type { FetchedHistory } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
@@ -115,9 +115,9 @@ export async function requestProbe(
 const probeTimeoutMs = 30_000
 
 /** Returns the frames captured since the last request with the same `id`. */
-export async function fetchCapture(at: DebugEndpoint, id: string, address: string): Promise<Captured> {
+export async function fetchCapture(at: DebugEndpoint, id: string, address: string): Promise<CapturedFrames> {
   const query = new URLSearchParams({ id, address })
-  return JSON.parse(await sendRequest(at, "POST", `/debug/capture?${query.toString()}`)) as Captured
+  return JSON.parse(await sendRequest(at, "POST", `/debug/capture?${query.toString()}`)) as CapturedFrames
 }
 
 /** Selects entries of a daemon's history. */

@@ -5,11 +5,11 @@ import path from "node:path"
 /** Returns true if the name is safe in paths and in names of network namespaces. */
 export const isLabName = (text: string): boolean => /^[a-z][a-z0-9-]{0,30}$/.test(text)
 
-/** The environment variable that overrides `labRoot`. */
+/** The environment variable that overrides `getLabRoot`. */
 export const labRootVariable = "TROUPE_LAB_ROOT"
 
 /** Returns the parent of this user's lab directories: /run if it is writable, otherwise a temporary directory. */
-export function labRoot(): string {
+export function getLabRoot(): string {
   const configured = process.env[labRootVariable]
   if (configured) return configured
   try {
@@ -20,41 +20,41 @@ export function labRoot(): string {
   }
 }
 
-/** Returns false if `labRoot` is missing or belongs to another user, who could plant a kubeconfig there. */
+/** Returns false if `getLabRoot` is missing or belongs to another user, who could plant a kubeconfig there. */
 export const isLabRootTrusted = (): boolean =>
-  labRoot() === "/run" || fs.lstatSync(labRoot(), { throwIfNoEntry: false })?.uid === (process.getuid?.() ?? 0)
+  getLabRoot() === "/run" || fs.lstatSync(getLabRoot(), { throwIfNoEntry: false })?.uid === (process.getuid?.() ?? 0)
 
 /** Returns the directory with a lab's kubeconfig, sockets and logs. */
-export const labDirectory = (name: string): string => `${labRoot()}/troupe-${name}`
+export const getLabDirectory = (name: string): string => `${getLabRoot()}/troupe-${name}`
 
 /** Returns the name of the lab that owns this kubeconfig, if any. */
-export const labOfKubeconfig = (file: string): string | undefined => {
+export const findLabByKubeconfig = (file: string): string | undefined => {
   const name = path.basename(path.dirname(file)).replace(/^troupe-/, "")
-  return isLabName(name) && path.resolve(file) === `${labDirectory(name)}/kubeconfig` ? name : undefined
+  return isLabName(name) && path.resolve(file) === `${getLabDirectory(name)}/kubeconfig` ? name : undefined
 }
 
 /** Returns the path of a daemon's debug socket. */
-export const debugSocket = (lab: { readonly directory: string }, process: string): string =>
+export const getDebugSocketPath = (lab: { readonly directory: string }, process: string): string =>
   `${lab.directory}/${process}.debug.sock`
 /** Returns the path of the Unix socket of a lab's API server. */
-export const apiSocket = (lab: { readonly directory: string }): string => `${lab.directory}/api.sock`
+export const getApiSocketPath = (lab: { readonly directory: string }): string => `${lab.directory}/api.sock`
 
 /** Returns the process ID of a running lab, or undefined. */
-export function labProcessId(name: string): number | undefined {
+export function readLabProcessId(name: string): number | undefined {
   try {
     const [pid, start] = fs
-      .readFileSync(`${labDirectory(name)}/pid`, "utf8")
+      .readFileSync(`${getLabDirectory(name)}/pid`, "utf8")
       .trim()
       .split(" ")
       .map(Number)
-    return pid !== undefined && start !== undefined && processStartTicks(pid) === start ? pid : undefined
+    return pid !== undefined && start !== undefined && readProcessStartTicks(pid) === start ? pid : undefined
   } catch {
     return undefined
   }
 }
 
 /** Returns a process's start time in clock ticks, to detect a reused process ID. Throws if the process does not exist. */
-export function processStartTicks(pid: number): number {
+export function readProcessStartTicks(pid: number): number {
   if (process.platform !== "linux") {
     // Without /proc, only check that the process exists.
     process.kill(pid, 0)
@@ -65,11 +65,11 @@ export function processStartTicks(pid: number): number {
 }
 
 /** Lists the names of the labs that run on this machine. */
-export function runningLabs(): string[] {
-  return (isLabRootTrusted() ? fs.readdirSync(labRoot()) : [])
+export function listRunningLabs(): string[] {
+  return (isLabRootTrusted() ? fs.readdirSync(getLabRoot()) : [])
     .flatMap((entry) => /^troupe-(.+)$/.exec(entry)?.[1] ?? [])
-    .filter((name) => labProcessId(name) !== undefined)
+    .filter((name) => readLabProcessId(name) !== undefined)
 }
 
 /** Returns the name of a lab for titles and messages. */
-export const labTitle = (name: string): string => (name === "lab" ? "lab" : `lab ${name}`)
+export const formatLabTitle = (name: string): string => (name === "lab" ? "lab" : `lab ${name}`)

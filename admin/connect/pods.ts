@@ -1,5 +1,13 @@
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { isObject, type JsonObject, listOf, objectAt, textMap, textOf, textsOf } from "../../kubernetes/client/json.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asStringMap,
+  asString,
+  asStringArray,
+} from "../../kubernetes/client/json.ts"
 import { readTail, withTruncationNote } from "./log-text.ts"
 
 /** A controller or speaker Pod. */
@@ -20,22 +28,22 @@ const components = ["controller", "speaker"] as const
 /** Selects controller and speaker Pods by their component label or container name. */
 export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPod[] {
   return pods.flatMap((pod) => {
-    const { name, labels: labelled } = objectAt(pod, "metadata")
-    const labels = textMap(labelled)
-    const spec = objectAt(pod, "spec")
-    const main = listOf(spec["containers"]).filter(isObject)
-    const names = [...listOf(spec["initContainers"]).filter(isObject), ...main].map((one) => textOf(one["name"]))
+    const { name, labels: labelled } = getObjectAt(pod, "metadata")
+    const labels = asStringMap(labelled)
+    const spec = getObjectAt(pod, "spec")
+    const main = asArray(spec["containers"]).filter(isObject)
+    const names = [...asArray(spec["initContainers"]).filter(isObject), ...main].map((one) => asString(one["name"]))
     const component = components.find(
       (one) => labels["component"] === one || labels["app.kubernetes.io/component"] === one || names.includes(one),
     )
     if (component === undefined) return []
-    const status = objectAt(pod, "status")
-    const states = [status["containerStatuses"], status["initContainerStatuses"]].flatMap(listOf).filter(isObject)
-    const restarted = states.filter(({ restartCount }) => Number(restartCount) > 0).map((one) => textOf(one["name"]))
+    const status = getObjectAt(pod, "status")
+    const states = [status["containerStatuses"], status["initContainerStatuses"]].flatMap(asArray).filter(isObject)
+    const restarted = states.filter(({ restartCount }) => Number(restartCount) > 0).map((one) => asString(one["name"]))
     return [
       {
-        name: textOf(name),
-        node: textOf(spec["nodeName"]),
+        name: asString(name),
+        node: asString(spec["nodeName"]),
         component,
         containers: names,
         restarted: new Set(restarted),
@@ -47,8 +55,8 @@ export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPo
 }
 
 /** Returns the value of a command-line flag of a container, or undefined if it is not set. */
-export function flagOf(container: JsonObject, flag: string): string | undefined {
-  const words = [...textsOf(container["command"]), ...textsOf(container["args"])]
+export function readPodFlag(container: JsonObject, flag: string): string | undefined {
+  const words = [...asStringArray(container["command"]), ...asStringArray(container["args"])]
   for (const [i, word] of words.entries()) {
     const parts = /^--?([^=]+)(?:=(.*))?$/s.exec(word)
     if (parts?.[1] === flag) return parts[2] ?? words[i + 1]
@@ -57,7 +65,7 @@ export function flagOf(container: JsonObject, flag: string): string | undefined 
 }
 
 function healthPortOf(container: JsonObject): number {
-  const port = Number(flagOf(container, "health-probe-port") ?? "17472")
+  const port = Number(readPodFlag(container, "health-probe-port") ?? "17472")
   return Number.isInteger(port) && port > 0 && port < 65_536 ? port : 17472
 }
 

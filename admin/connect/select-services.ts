@@ -1,9 +1,9 @@
 import type { KubeObject } from "../../api-server/index.ts"
-import { labelSelector } from "../../api-server/selectors.ts"
+import { parseLabelSelector } from "../../api-server/selectors.ts"
 import { UsageError, UserError } from "../../common/user-error.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { services } from "../../kubernetes/client/collections.ts"
-import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { serviceCollection } from "../../kubernetes/client/collections.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { listCollection } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"
@@ -16,25 +16,27 @@ export interface ServiceScope {
 }
 
 /** Returns the `namespace/name` of a Service object. */
-export function serviceKeyOf(service: JsonObject): string {
-  const { namespace, name } = objectAt(service, "metadata")
-  return `${textOf(namespace) || "default"}/${textOf(name)}`
+export function getServiceKey(service: JsonObject): string {
+  const { namespace, name } = getObjectAt(service, "metadata")
+  return `${asString(namespace) || "default"}/${asString(name)}`
 }
 
 /** Returns the addresses in a Service's `status.loadBalancer.ingress`. */
-export const ingressAddresses = (service: JsonObject | undefined): readonly string[] =>
-  listOf(objectAt(service, "status", "loadBalancer")["ingress"]).flatMap((one) => textOf(objectAt(one)["ip"]) || [])
+export const getIngressAddresses = (service: JsonObject | undefined): readonly string[] =>
+  asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).flatMap(
+    (one) => asString(getObjectAt(one)["ip"]) || [],
+  )
 
 /**
  * Returns a test for objects that match -n and -l. Without -n, every namespace matches.
  *
  * @throws {UsageError} if the selector is malformed.
  */
-export function scopeFilter({ namespace, selector = "" }: ServiceScope): (object: JsonObject) => boolean {
+export function createScopeFilter({ namespace, selector = "" }: ServiceScope): (object: JsonObject) => boolean {
   try {
-    const hasLabels = labelSelector(selector)
+    const hasLabels = parseLabelSelector(selector)
     return (object) =>
-      (namespace === undefined || serviceKeyOf(object).startsWith(`${namespace}/`)) &&
+      (namespace === undefined || getServiceKey(object).startsWith(`${namespace}/`)) &&
       hasLabels(object as unknown as KubeObject)
   } catch {
     throw new UsageError(`Invalid label selector "${selector}". Example: -l app=web,tier!=test.`)
@@ -53,21 +55,21 @@ export function selectServices(
   scope: ServiceScope,
   defaultNamespace: string,
 ): readonly JsonObject[] {
-  const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(scopeFilter(scope))
-  if (name === undefined) return inScope.filter((service) => objectAt(service, "spec")["type"] === "LoadBalancer")
+  const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(createScopeFilter(scope))
+  if (name === undefined) return inScope.filter((service) => getObjectAt(service, "spec")["type"] === "LoadBalancer")
   const ip = parseIp(name)
   const key = exactKey(name, scope, defaultNamespace)
-  const namesakes = inScope.filter((service) => serviceKeyOf(service).endsWith(`/${name}`))
+  const namesakes = inScope.filter((service) => getServiceKey(service).endsWith(`/${name}`))
   const found =
     ip !== undefined
-      ? inScope.filter((service) => ingressAddresses(service).some((address) => parseIp(address) === ip))
+      ? inScope.filter((service) => getIngressAddresses(service).some((address) => parseIp(address) === ip))
       : key === undefined
         ? namesakes
-        : inScope.filter((service) => serviceKeyOf(service) === key)
+        : inScope.filter((service) => getServiceKey(service) === key)
   if (found.length > 0) return found
   const location = scope.namespace === undefined ? "" : ` in namespace ${scope.namespace}`
   if (ip !== undefined) throw new UserError(`No Service${location} has the address ${ip}.`)
-  const hint = namesakes[0] === undefined ? "" : ` Did you mean ${serviceKeyOf(namesakes[0])}?`
+  const hint = namesakes[0] === undefined ? "" : ` Did you mean ${getServiceKey(namesakes[0])}?`
   throw new UserError(`Service ${key ?? name} not found.${hint}`)
 }
 
@@ -84,8 +86,9 @@ export async function fetchServices(
   const defaultNamespace = cluster.namespace ?? "default"
   const namespace =
     (name === undefined ? undefined : exactKey(name, scope, defaultNamespace)?.split("/")[0]) ?? scope.namespace
-  const path = namespace === undefined ? services.path : `/api/v1/namespaces/${encodeURIComponent(namespace)}/services`
-  const listed = await listCollection(cluster, { ...services, path })
+  const path =
+    namespace === undefined ? serviceCollection.path : `/api/v1/namespaces/${encodeURIComponent(namespace)}/services`
+  const listed = await listCollection(cluster, { ...serviceCollection, path })
   if ("failure" in listed) throw new UserError(`cannot list services: ${listed.failure}`)
   return selectServices(listed.objects, name, scope, defaultNamespace)
 }

@@ -1,7 +1,7 @@
 import { UsageError } from "../../common/user-error.ts"
 
 /** The spellings of each resource type. The first is the one that help and completion show. */
-export const typeNames = {
+export const resourceTypeNames = {
   service: ["services", "service", "svc"],
   pool: ["pools", "pool", "ipaddresspools", "ipaddresspool"],
   peer: ["peers", "peer", "bgppeers", "bgppeer"],
@@ -9,35 +9,39 @@ export const typeNames = {
 } as const
 
 /** A resource type that a command can take as an argument. */
-export type ResourceType = keyof typeof typeNames
+export type ResourceType = keyof typeof resourceTypeNames
 
 /** The resource that a command's arguments select. Both fields are absent if there are no arguments. */
-export interface Target {
+export interface CommandTarget {
   readonly type?: ResourceType
   /** NAME, NAMESPACE/NAME or an IP address. */
   readonly name?: string
 }
 
 /** Parses a spelling such as `svc`. Returns undefined if the word is not a resource type. */
-export const resourceTypeOf = (word: string): ResourceType | undefined =>
-  (Object.keys(typeNames) as ResourceType[]).find((type) => typeNames[type].some((name) => name === word.toLowerCase()))
+export const parseResourceType = (word: string): ResourceType | undefined =>
+  (Object.keys(resourceTypeNames) as ResourceType[]).find((type) =>
+    resourceTypeNames[type].some((name) => name === word.toLowerCase()),
+  )
 
 /**
  * Parses arguments as kubectl does: `NAME`, `TYPE`, `TYPE NAME` or `TYPE/NAME`.
  *
  * @throws {UsageError} if the type is not one of `allowed`, or there is more than one name.
  */
-export function parseTarget(words: readonly string[], allowed: readonly ResourceType[]): Target {
+export function parseCommandTarget(words: readonly string[], allowed: readonly ResourceType[]): CommandTarget {
   const [first, second] = words
   if (first === undefined) return {}
   if (words.length > 2) throw new UsageError(`Expected one name, but got "${words.join(" ")}".`)
   const [prefix = "", ...rest] = second === undefined ? first.split("/") : [first, second]
-  const type = resourceTypeOf(prefix)
+  const type = parseResourceType(prefix)
   if (type === undefined && second === undefined) return { name: first }
-  if (type === undefined || !allowed.includes(type)) throw unknownType(prefix, allowed)
+  if (type === undefined || !allowed.includes(type)) throw createUnknownTypeError(prefix, allowed)
   return rest.length === 0 ? { type } : { type, name: rest.join("/") }
 }
 
 /** Returns the error for a resource type that a command does not take. */
-export const unknownType = (word: string, allowed: readonly ResourceType[]): UsageError =>
-  new UsageError(`Unknown resource type "${word}". Available: ${allowed.map((type) => typeNames[type][0]).join(", ")}.`)
+export const createUnknownTypeError = (word: string, allowed: readonly ResourceType[]): UsageError =>
+  new UsageError(
+    `Unknown resource type "${word}". Available: ${allowed.map((type) => resourceTypeNames[type][0]).join(", ")}.`,
+  )

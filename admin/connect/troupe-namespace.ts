@@ -1,7 +1,7 @@
 import { UserError } from "../../common/user-error.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { daemonSets, pods } from "../../kubernetes/client/collections.ts"
-import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { daemonSets, podCollection } from "../../kubernetes/client/collections.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, withCluster } from "./cluster.ts"
 import { selectDaemonPods } from "./pods.ts"
@@ -30,7 +30,9 @@ export async function findTroupeNamespace(
     throw new UserError(`Speakers run in several namespaces: ${found.join(", ")}. Select one with --troupe-namespace.`)
   if (found[0] !== undefined || fallback === defaultTroupeNamespace) return found[0] ?? fallback
   // A lab has no DaemonSet, and a user may lack the right to list them.
-  const listed = await withCluster(options, (cluster) => listCollection(cluster, pods(defaultTroupeNamespace, "")))
+  const listed = await withCluster(options, (cluster) =>
+    listCollection(cluster, podCollection(defaultTroupeNamespace, "")),
+  )
   return "objects" in listed && listed.objects.some(runsSpeaker) ? defaultTroupeNamespace : fallback
 }
 
@@ -40,12 +42,12 @@ async function speakerNamespaces(cluster: Cluster): Promise<readonly string[]> {
   const limited: Pick<Cluster, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
   let listed = await listCollection(limited, daemonSets)
   // A user without cluster-wide rights may still read the namespace of the context.
-  if ("failure" in listed && current !== undefined) listed = await listCollection(limited, pods(current, ""))
+  if ("failure" in listed && current !== undefined) listed = await listCollection(limited, podCollection(current, ""))
   if ("failure" in listed) return []
-  const all = listed.objects.filter(runsSpeaker).map((object) => textOf(objectAt(object, "metadata")["namespace"]))
+  const all = listed.objects.filter(runsSpeaker).map((object) => asString(getObjectAt(object, "metadata")["namespace"]))
   return current !== undefined && all.includes(current) ? [current] : [...new Set(all)].sort()
 }
 
 const runsSpeaker = (object: JsonObject): boolean =>
-  selectDaemonPods([object["kind"] === "Pod" ? object : objectAt(object, "spec", "template")])[0]?.component ===
+  selectDaemonPods([object["kind"] === "Pod" ? object : getObjectAt(object, "spec", "template")])[0]?.component ===
   "speaker"

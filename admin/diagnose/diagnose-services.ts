@@ -8,7 +8,7 @@ import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
-import { gather } from "./gather.ts"
+import { gatherCluster } from "./gather.ts"
 import { buildDiagnosisIndex } from "./diagnosis-index.ts"
 import { Prober } from "./prober.ts"
 
@@ -58,7 +58,7 @@ export async function diagnoseServices(
     const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
     let pending: Set<ServiceKey> | undefined
     do {
-      const gathered = await gather(cluster, place, { installNamespace, lbClass, client, service })
+      const gathered = await gatherCluster(cluster, place, { installNamespace, lbClass, client, service })
       const knowledge = buildDiagnosisIndex(gathered)
       if (namespace !== undefined && !knowledge.hasNamespace(namespace))
         throw new UserError(`there is no namespace ${namespace}`)

@@ -3,22 +3,30 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Allocation as Allocated, ServiceAnnouncers, DiagnosisInput, NodeSession } from "../../diagnosis/input.ts"
-import { isObject, type JsonObject, listOf, numberOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
-import { sliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  asNumber,
+  getObjectAt,
+  asString,
+  asStringArray,
+} from "../../kubernetes/client/json.ts"
+import { toSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
-import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
+import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import { type ObjectSet } from "../manifests/objects.ts"
 import { type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
 import { predictAnnouncements, compileActiveConfiguration } from "../planning/announcements.ts"
 import { collectLiveState } from "../planning/live-state.ts"
 import type { History } from "../../actors/history/messages.ts"
-import { addressesOf, unique } from "../../diagnosis/words.ts"
-import { lostMembersOf } from "../status/checks.ts"
-import { gossipCutsIn, withActualLeader } from "./speaker-views.ts"
-import { disruptionsIn } from "./disruptions.ts"
+import { listServiceAddresses, deduplicate } from "../../diagnosis/words.ts"
+import { listLostMembers } from "../status/checks.ts"
+import { findGossipCuts, withActualLeader } from "./speaker-views.ts"
+import { findDisruptions } from "./disruptions.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
 export interface ClusterState {
@@ -49,19 +57,19 @@ export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationError
 /** Prepares the diagnosis of any Service of the cluster. Shared facts are computed once. */
 export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
-  const facts = clusterFacts(objects, installNamespace)
+  const facts = buildClusterFacts(objects, installNamespace)
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(facts.services.values(), facts.configuration)
   const force = compileActiveConfiguration(facts, installNamespace)
   const told = collectLiveState(statuses)
   const { sessions } = readReportedStatus(objects.values())
   const speakers = readySpeakers(facts.speakers, objects)
-  const disruptions = disruptionsIn(gathered.histories ?? [])
+  const disruptions = findDisruptions(gathered.histories ?? [])
   const ofKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(ofKind("Service").map((object) => [keyOf(object), object]))
-  const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => sliceFacts(slice)?.service)
+  const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => toSliceFacts(slice)?.service)
   const errors = force.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
-  const rejected = unique(statuses.flatMap(({ configuration }) => configuration.errors))
+  const rejected = deduplicate(statuses.flatMap(({ configuration }) => configuration.errors))
   const shared = {
     installNamespace,
     nowMs,
@@ -74,8 +82,8 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     configurationErrors: rejected.length > 0 ? rejected : errors,
     speakers: [...statuses.map(({ node }) => node), ...silent.keys()].sort(),
     silentSpeakers: silent,
-    lostMembers: new Map(statuses.map((status) => [status.node, lostMembersOf(status)])),
-    gossipCuts: gossipCutsIn(statuses),
+    lostMembers: new Map(statuses.map((status) => [status.node, listLostMembers(status)])),
+    gossipCuts: findGossipCuts(statuses),
   }
 
   function allocated(service: ServiceFacts): Allocated {
@@ -112,13 +120,14 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
       const pool = poolFor(service)
       const announcement = withActualLeader(elected, service, pool, statuses)
       const known = sessionsOf(announcement, statuses, sessions)
-      const spec = objectAt(manifests.get(key), "spec")
+      const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
       // Older history belongs to a deleted Service with the same name or address.
-      const ageMs = nowMs - (Date.parse(textOf(objectAt(manifests.get(key), "metadata")["creationTimestamp"])) || 0)
+      const ageMs =
+        nowMs - (Date.parse(asString(getObjectAt(manifests.get(key), "metadata")["creationTimestamp"])) || 0)
       const historyKeys = [
         key,
-        ...addressesOf({ service }).slice(0, 1),
+        ...listServiceAddresses({ service }).slice(0, 1),
         ...known.map(({ node, peer }) => `${node} ${peer}`),
       ]
       return omitUndefined({
@@ -127,7 +136,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         endpoints: endpoints?.endpoints ?? [],
         pods: podsIn(ownSlices),
         backedPorts: backedPortsIn(spec, ownSlices),
-        sourceRanges: textsOf(spec["loadBalancerSourceRanges"]).map((range) => range.trim()),
+        sourceRanges: asStringArray(spec["loadBalancerSourceRanges"]).map((range) => range.trim()),
         allocation: allocated(service),
         announced: announcement,
         pool,
@@ -146,7 +155,7 @@ function readySpeakers(speakers: ClusterFacts["speakers"], objects: ObjectSet): 
   const ready = new Set(
     [...objects.values()].flatMap((object) => {
       const [pod] = object["kind"] === "Pod" ? selectDaemonPods([object]) : []
-      const conditions = listOf(objectAt(object, "status")["conditions"]).filter(isObject)
+      const conditions = asArray(getObjectAt(object, "status")["conditions"]).filter(isObject)
       const isUnready = conditions.some(({ type, status }) => type === "Ready" && status === "False")
       return pod?.component === "speaker" && !isUnready ? [pod.node] : []
     }),
@@ -155,8 +164,8 @@ function readySpeakers(speakers: ClusterFacts["speakers"], objects: ObjectSet): 
 }
 
 const keyOf = (object: JsonObject): ServiceKey => {
-  const { namespace, name } = objectAt(object, "metadata")
-  return `${textOf(namespace)}/${textOf(name)}`
+  const { namespace, name } = getObjectAt(object, "metadata")
+  return `${asString(namespace)}/${asString(name)}`
 }
 
 /**
@@ -208,12 +217,12 @@ function sessionsOf(
 
 /** Maps endpoint addresses to Pod names. The API server does not validate these names, and they end up in commands. */
 function podsIn(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
-  const endpoints = slices.flatMap((slice) => listOf(slice["endpoints"]).filter(isObject))
+  const endpoints = slices.flatMap((slice) => asArray(slice["endpoints"]).filter(isObject))
   return new Map(
     endpoints.flatMap((endpoint) => {
-      const { kind, name } = objectAt(endpoint, "targetRef")
-      const isPod = kind === "Pod" && /^[a-z0-9][a-z0-9.-]*$/.test(textOf(name))
-      return isPod ? textsOf(endpoint["addresses"]).map((address) => [address, textOf(name)] as const) : []
+      const { kind, name } = getObjectAt(endpoint, "targetRef")
+      const isPod = kind === "Pod" && /^[a-z0-9][a-z0-9.-]*$/.test(asString(name))
+      return isPod ? asStringArray(endpoint["addresses"]).map((address) => [address, asString(name)] as const) : []
     }),
   )
 }
@@ -221,15 +230,15 @@ function podsIn(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
 /** Matches the ports of a Service with those of its EndpointSlices by name and protocol, as kube-proxy does. */
 function backedPortsIn(spec: JsonObject, slices: readonly JsonObject[]): DiagnosisInput["backedPorts"] {
   const portsOf = ({ ports }: JsonObject) =>
-    listOf(ports)
+    asArray(ports)
       .filter(isObject)
       .map(({ name, protocol, port }) => ({
-        name: textOf(name),
-        protocol: textOf(protocol) || "TCP",
-        port: numberOf(port),
+        name: asString(name),
+        protocol: asString(protocol) || "TCP",
+        port: asNumber(port),
       }))
   return slices
-    .filter(({ endpoints }) => listOf(endpoints).length > 0)
+    .filter(({ endpoints }) => asArray(endpoints).length > 0)
     .flatMap((slice) =>
       portsOf(spec)
         .filter(({ name, protocol }) => portsOf(slice).some((one) => one.name === name && one.protocol === protocol))

@@ -3,7 +3,7 @@ import type { History } from "../../actors/history/messages.ts"
 import type { Disruption } from "../../diagnosis/input.ts"
 
 /** Indexes the disruptions in the daemons' histories by Service key, by address, or by `NODE PEER` for BGP sessions. */
-export function disruptionsIn(
+export function findDisruptions(
   histories: readonly Pick<History, "name" | "nowMs" | "entries">[],
 ): ReadonlyMap<string, readonly Disruption[]> {
   const index = new Map<string, Disruption[]>()

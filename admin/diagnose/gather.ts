@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { recentMs } from "../../diagnosis/flapping.ts"
+import { flappingWindowMs } from "../../diagnosis/flapping.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -9,11 +9,11 @@ import type { ClusterSelection } from "../connect/cluster.ts"
 import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { fetchHistories } from "../history.ts"
-import { listCollection, listObjects } from "../manifests/cluster.ts"
-import { loadBalancerClassIn } from "../manifests/load-balancer-class.ts"
-import { idOf, objectSet } from "../manifests/objects.ts"
-import { reportedStatusCollections } from "../manifests/reported-status.ts"
-import { readStatuses } from "../status/read.ts"
+import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
+import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
+import { getObjectId, createObjectSet } from "../manifests/objects.ts"
+import { listStatusCollections } from "../manifests/reported-status.ts"
+import { readSpeakerStatuses } from "../status/read.ts"
 import type { ClusterState } from "./diagnosis-index.ts"
 
 /** Number of speakers that are queried for all their decisions. The decisions of the others are computed locally. */
@@ -43,22 +43,22 @@ export interface GatheredCluster extends ClusterState {
  * Reads the cluster's objects, the status of every speaker, and the recent history of every daemon.
  * @throws {UserError} if essential objects cannot be listed.
  */
-export async function gather(
+export async function gatherCluster(
   cluster: Cluster,
   place: ClusterSelection,
   { installNamespace, lbClass, client, service }: GatherRequest,
 ): Promise<GatheredCluster> {
   const [listed, found, misplaced] = await Promise.all([
-    listObjects(cluster, installNamespace, "everything", reportedStatusCollections(installNamespace)),
+    listClusterObjects(cluster, installNamespace, "everything", listStatusCollections(installNamespace)),
     findDaemons(cluster, place, { troupeNamespace: installNamespace }).catch(noDaemons),
     misplacedResources(cluster, installNamespace),
   ])
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [{ answers, silent }, { responses }] = await Promise.all([
-    readStatuses(speakers, (daemon) =>
+    readSpeakerStatuses(speakers, (daemon) =>
       service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
     ),
-    fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - recentMs }),
+    fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
   ])
   const hasControllerPod =
     found.lab === undefined &&
@@ -68,9 +68,9 @@ export async function gather(
   const canListPods = !listed.warnings.some((warning) => warning.startsWith("cannot list pods"))
   const hasController = responses.some(({ history }) => history.component === "controller")
   return omitUndefined({
-    objects: objectSet(listed.objects, installNamespace),
+    objects: createObjectSet(listed.objects, installNamespace),
     installNamespace,
-    loadBalancerClass: lbClass ?? loadBalancerClassIn(listed.objects, installNamespace),
+    loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
     controller: hasController ? "runs" : hasControllerPod || !canListPods ? "not-known" : "does-not-run",
     statuses: answers.map(({ status }) => status),
     silent,
@@ -107,6 +107,6 @@ async function misplacedResources(cluster: Cluster, installNamespace: string) {
   )
   return (await Promise.all(lists))
     .flatMap((listed) => ("objects" in listed ? listed.objects : []))
-    .map((object) => idOf(object, installNamespace))
+    .map((object) => getObjectId(object, installNamespace))
     .filter(({ namespace }) => namespace !== installNamespace)
 }

@@ -4,7 +4,7 @@ import { UserError } from "../../common/user-error.ts"
 import type { DiagnosisInput, NetworkEvidence } from "../../diagnosis/input.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
 import { planProbes } from "../../diagnosis/plan.ts"
-import { addressesOf } from "../../diagnosis/words.ts"
+import { listServiceAddresses } from "../../diagnosis/words.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { requestProbe } from "../connect/debug-client.ts"
 
@@ -52,7 +52,7 @@ export class Prober {
     await this.#sleep(Math.max(0, ...nodes.map((node) => (this.#freeAtMs.get(node) ?? 0) - performance.now())))
     for (const node of nodes) {
       const packets =
-        addressesOf(input).length * (node === leader ? resolvers.length : Number(resolvers.includes(node)))
+        listServiceAddresses(input).length * (node === leader ? resolvers.length : Number(resolvers.includes(node)))
       this.#freeAtMs.set(node, performance.now() + Math.max(1, packets) * packetIntervalMs)
     }
     this.#running.set(finished, nodes)

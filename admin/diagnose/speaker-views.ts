@@ -2,15 +2,15 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import { selectsAny } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { unionOfInterfaces } from "../../decisions/announcement/interfaces.ts"
+import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { ServiceAnnouncers, DiagnosisInput } from "../../diagnosis/input.ts"
-import { addressesOf } from "../../diagnosis/words.ts"
+import { listServiceAddresses } from "../../diagnosis/words.ts"
 
 const aliveMembersOf = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string" ? [] : gossip.speakers
 
 /** Finds the pairs of responding speakers of which at least one does not see the other alive in gossip. */
-export function gossipCutsIn(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipCuts"] {
+export function findGossipCuts(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipCuts"] {
   const views = statuses
     .filter(({ gossip }) => typeof gossip !== "string")
     .map((status) => ({ node: status.node, alive: new Set(aliveMembersOf(status)) }))
@@ -29,7 +29,7 @@ export function withActualLeader(
   pool: Pool | undefined,
   statuses: readonly SpeakerStatus[],
 ): ServiceAnnouncers {
-  const [address] = addressesOf({ service })
+  const [address] = listServiceAddresses({ service })
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {
     const decision = announced.verdicts.get(node)?.decision
@@ -42,5 +42,5 @@ export function withActualLeader(
   const covering = pool?.l2Advertisements.filter(
     ({ nodes, serviceSelectors }) => nodes.has(node) && selectsAny(serviceSelectors, service.labels),
   )
-  return { ...announced, layer2: { node, interfaces: covering?.length ? unionOfInterfaces(covering) : "all" } }
+  return { ...announced, layer2: { node, interfaces: covering?.length ? mergeInterfaces(covering) : "all" } }
 }

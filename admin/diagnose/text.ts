@@ -1,6 +1,6 @@
 import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
-import { summarize } from "../../diagnosis/summary.ts"
-import { list, plural, sentence, unique, verb } from "../../diagnosis/words.ts"
+import { summarizeChecks } from "../../diagnosis/summary.ts"
+import { formatList, pluralize, toSentence, deduplicate, conjugate } from "../../diagnosis/words.ts"
 import { wrapText } from "../status/table.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
@@ -40,7 +40,7 @@ function groupedLines(
   return [...Map.groupBy(all, reasonOf)].flatMap(([reason, group]) =>
     group.length === 1
       ? group.map(({ line }) => line)
-      : `${group.length} Services ${state} because ${reason} (${list(
+      : `${group.length} Services ${state} because ${reason} (${formatList(
           group.map(({ service }) => service),
           3,
         )})`,
@@ -48,7 +48,7 @@ function groupedLines(
 }
 
 /** Describes the broken Services, with one line for each cause. */
-export const failureLines = (all: readonly Diagnosis[]): readonly string[] =>
+export const formatFailureLines = (all: readonly Diagnosis[]): readonly string[] =>
   groupedLines(
     all.filter(({ state }) => state === "broken"),
     "are broken",
@@ -56,39 +56,39 @@ export const failureLines = (all: readonly Diagnosis[]): readonly string[] =>
   )
 
 /** Formats the failures, the untested Services, the warnings and a summary line. */
-export function describeAll(all: readonly Diagnosis[], width: number, verbose: boolean): string {
+export function describeDiagnoses(all: readonly Diagnosis[], width: number, verbose: boolean): string {
   if (all.length === 0) return "No LoadBalancer Services found. Nothing was tested."
   const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(all, ({ state }) => state)
   const details = verbose
     ? all.map((one) => `${describeDiagnosis(one, width, true)}\n`)
     : [
-        ...failureLines(all),
-        ...groupedLines(unknown, "were not fully tested", ({ checks }) => summarize(checks).unknown[0]),
+        ...formatFailureLines(all),
+        ...groupedLines(unknown, "were not fully tested", ({ checks }) => summarizeChecks(checks).unknown[0]),
         ...warningLines(all),
       ]
   const counts = (
     [
-      [works, verb(works, "works", "work")],
+      [works, conjugate(works, "works", "work")],
       [broken, "broken"],
       [unknown, "not fully tested"],
       [unmanaged, "not managed by Troupe"],
     ] as const
   ).flatMap(([some, state]) => (some.length === 0 ? [] : `${some.length} ${state}`))
-  const { untestable } = summarize(works.flatMap(({ checks }) => checks))
-  const limits = untestable.length === 0 ? "" : ` Cannot be tested from here: ${list(untestable)}.`
+  const { untestable } = summarizeChecks(works.flatMap(({ checks }) => checks))
+  const limits = untestable.length === 0 ? "" : ` Cannot be tested from here: ${formatList(untestable)}.`
   const hint = verbose
     ? []
     : broken.slice(0, 1).map(({ service }) => `For details, run: troupe diagnose service ${service}`)
-  return [...details, `${plural(all.length, "Service")}: ${counts.join(", ")}.${limits}`, ...hint].join("\n")
+  return [...details, `${pluralize(all.length, "Service")}: ${counts.join(", ")}.${limits}`, ...hint].join("\n")
 }
 
 const maxWarnings = 5
 
 function warningLines(all: readonly Diagnosis[]): readonly string[] {
-  const warnings = unique(all.flatMap((one) => one.warnings))
+  const warnings = deduplicate(all.flatMap((one) => one.warnings))
   const lines = warnings.slice(0, maxWarnings).map((warning) => {
     const services = all.flatMap((one) => (one.warnings.includes(warning) ? one.service : []))
-    return `Warning${services.length === all.length ? "" : ` for ${list(services, 2)}`}: ${sentence(warning)}`
+    return `Warning${services.length === all.length ? "" : ` for ${formatList(services, 2)}`}: ${toSentence(warning)}`
   })
   return warnings.length > maxWarnings ? [...lines, `Use --verbose to see all ${warnings.length} warnings.`] : lines
 }
@@ -102,6 +102,6 @@ function describeStep({ step: name, result, text }: DiagnosisStep, column: numbe
 
 function describeAdvice({ text, run }: Advice, width: number): readonly string[] {
   const lines =
-    text === undefined ? [] : wrapText(run === undefined ? sentence(text) : `${text}:`, width, "  - ", "    ")
+    text === undefined ? [] : wrapText(run === undefined ? toSentence(text) : `${text}:`, width, "  - ", "    ")
   return run === undefined ? lines : [...lines, `      ${run}`]
 }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { isObject, type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
@@ -7,8 +7,8 @@ const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 export function applyManifest(present: JsonObject | undefined, manifest: JsonObject): JsonObject {
   const { status: _, metadata, ...rest } = manifest
   // Record the manifest for the next merge, as kubectl does.
-  const annotations = { ...objectAt(metadata, "annotations"), [lastApplied]: JSON.stringify(manifest) }
-  const wanted = { ...rest, metadata: { ...objectAt(metadata), annotations } }
+  const annotations = { ...getObjectAt(metadata, "annotations"), [lastApplied]: JSON.stringify(manifest) }
+  const wanted = { ...rest, metadata: { ...getObjectAt(metadata), annotations } }
   if (present === undefined) return mergeThreeWay({}, wanted, {})
   const { status, ...before } = present
   const result = mergeThreeWay(before, wanted, readLastApplied(present))
@@ -20,15 +20,15 @@ export const isSameObject = (a: JsonObject, b: JsonObject): boolean =>
   isDeepStrictEqual(comparableFields(a), comparableFields(b))
 
 function comparableFields(object: JsonObject): JsonObject {
-  const { labels = {}, annotations = {} } = objectAt(object, "metadata")
-  const { [lastApplied]: _, ...content } = objectAt(annotations)
+  const { labels = {}, annotations = {} } = getObjectAt(object, "metadata")
+  const { [lastApplied]: _, ...content } = getObjectAt(annotations)
   const { metadata: __, ...rest } = object
   return { ...rest, labels, annotations: content }
 }
 
 function readLastApplied(present: JsonObject): JsonObject {
   try {
-    const content: unknown = JSON.parse(textOf(objectAt(present, "metadata", "annotations")[lastApplied]) || "{}")
+    const content: unknown = JSON.parse(asString(getObjectAt(present, "metadata", "annotations")[lastApplied]) || "{}")
     return isObject(content) ? content : {}
   } catch {
     return {}
@@ -41,7 +41,7 @@ function mergeThreeWay(present: JsonObject, wanted: JsonObject, before: JsonObje
   for (const [field, value] of Object.entries(wanted)) {
     const there = result.get(field)
     if (value === null) result.delete(field)
-    else if (isObject(value)) result.set(field, mergeThreeWay(objectAt(there), value, objectAt(before, field)))
+    else if (isObject(value)) result.set(field, mergeThreeWay(getObjectAt(there), value, getObjectAt(before, field)))
     else result.set(field, value)
   }
   return Object.fromEntries(result)

@@ -1,10 +1,10 @@
-import { checkRules } from "../../api-server/schema/cel.ts"
-import { prune } from "../../api-server/schema/prune.ts"
+import { checkCelRules } from "../../api-server/schema/cel.ts"
+import { pruneUnknownFields } from "../../api-server/schema/prune.ts"
 import { validateAgainstSchema } from "../../api-server/schema/validate.ts"
-import type { Schema } from "../../api-server/definition.ts"
-import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
-import { definitions } from "../../kubernetes/resources/definitions.ts"
-import { idOf, isMetalLBResource, metallbGroup } from "./objects.ts"
+import type { OpenApiSchema } from "../../api-server/definition.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
+import { getObjectId, isMetalLBResource, metallbGroup } from "./objects.ts"
 
 /** An error or warning about one field of an object. */
 export interface ObjectError {
@@ -34,21 +34,21 @@ const failWith = (path: string, text: string): ObjectCheck => ({
 export function checkObject(object: JsonObject): ObjectCheck {
   if (!isMetalLBResource(object)) return passed
   const { apiVersion, kind } = object
-  const found = definitions.find(({ spec }) => spec.names.kind === kind)
+  const found = customResourceDefinitions.find(({ spec }) => spec.names.kind === kind)
   if (found === undefined)
-    return failWith("kind", `the group ${metallbGroup} has no kind ${textOf(kind)}${removedKindHint(textOf(kind))}`)
+    return failWith("kind", `the group ${metallbGroup} has no kind ${asString(kind)}${removedKindHint(asString(kind))}`)
   const version = found.spec.versions.find(({ name }) => `${metallbGroup}/${name}` === apiVersion)
   if (version === undefined) {
     const known = found.spec.versions.map(({ name }) => `${metallbGroup}/${name}`).join(", ")
-    return failWith("apiVersion", `${textOf(kind)} has no version ${textOf(apiVersion)}; it has ${known}`)
+    return failWith("apiVersion", `${asString(kind)} has no version ${asString(apiVersion)}; it has ${known}`)
   }
   // The API server ignores the status of an applied object.
   const { metadata: _, status: __, ...body } = object
-  const schema = version.schema.openAPIV3Schema as Schema
+  const schema = version.schema.openAPIV3Schema as OpenApiSchema
   const unknown: string[] = []
-  prune(schema, body, "", unknown)
+  pruneUnknownFields(schema, body, "", unknown)
   const invalid = validateAgainstSchema(schema, body, "")
-  const broken = invalid.length > 0 ? invalid : checkRules(schema, body, undefined, "")
+  const broken = invalid.length > 0 ? invalid : checkCelRules(schema, body, undefined, "")
   const deprecation = version.deprecationWarning
   return {
     errors: [
@@ -63,7 +63,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
 
 /** Returns the error for a MetalLB resource outside the installation's namespace, with the webhook's text. */
 export const checkNamespace = (object: JsonObject, installNamespace: string): readonly ObjectError[] =>
-  isMetalLBResource(object) && idOf(object, installNamespace).namespace !== installNamespace
+  isMetalLBResource(object) && getObjectId(object, installNamespace).namespace !== installNamespace
     ? [
         {
           path: "metadata.namespace",
@@ -77,7 +77,7 @@ const removedKindHint = (kind: string): string =>
 
 /** Checks that the name is an RFC 1123 subdomain. */
 function validateName(object: JsonObject): ObjectError[] {
-  const name = textOf(objectAt(object, "metadata")["name"])
+  const name = asString(getObjectAt(object, "metadata")["name"])
   if (name === "") return [{ path: "metadata.name", text: "Required value: name or generateName is required" }]
   const label = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
   if (name.length <= 253 && new RegExp(`^${label}(\\.${label})*$`).test(name)) return []

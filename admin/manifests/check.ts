@@ -1,12 +1,12 @@
-import { compile } from "../../config/compile.ts"
+import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, NodeFacts } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
-import { objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { checkNamespace, checkObject } from "./check-object.ts"
-import { clusterFacts } from "./facts.ts"
-import { idOf, formatObjectId, isMetalLBResource, keyOfId, type ObjectId } from "./objects.ts"
+import { buildClusterFacts } from "./facts.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectId } from "./objects.ts"
 import type { Manifest, ParsedManifests } from "./parse.ts"
 import type { UnrenderedDocument } from "./unrendered.ts"
 import { findConfigurationWarnings } from "./warnings.ts"
@@ -67,26 +67,26 @@ export function checkManifests(
   const isPartial = unrendered.length > 0
   const known = new Map<string, LocatedObject>()
   for (const manifest of manifests) {
-    const id = idOf(manifest.object, installNamespace)
+    const id = getObjectId(manifest.object, installNamespace)
     const { errors, warnings, readable } = checkObject(manifest.object)
     for (const { path, text } of errors) findings.push(finding("error", manifest, installNamespace, path, text))
     for (const { path, text } of warnings) findings.push(finding("warning", manifest, installNamespace, path, text))
     const ours = isMetalLBResource(manifest.object)
     for (const { path, text } of checkNamespace(manifest.object, installNamespace))
       findings.push(finding("error", manifest, installNamespace, path, text))
-    const before = known.get(keyOfId(id))
+    const before = known.get(toObjectKey(id))
     if (before !== undefined && ours) {
       const location = before.file === undefined ? "" : `, first at ${before.file}:${before.lineOf("")}`
       findings.push(finding("error", manifest, installNamespace, "", `defined twice${location}`))
     }
-    if (readable) known.set(keyOfId(id), manifest)
+    if (readable) known.set(toObjectKey(id), manifest)
   }
-  const facts = clusterFacts(
+  const facts = buildClusterFacts(
     new Map([...known].map(([key, { object }]) => [key, object])),
     installNamespace,
     true,
   ).configuration
-  const at = (id: ObjectId) => known.get(keyOfId(id))
+  const at = (id: ObjectId) => known.get(toObjectKey(id))
   for (const error of compileErrors(facts, mode, installNamespace))
     if (!(isPartial && error.transient)) findings.push(ofConfiguration(error, at, installNamespace, complete))
   for (const warning of [...(isPartial ? [] : findConfigurationWarnings(facts)), ...findModeWarnings(mode, facts)]) {
@@ -144,7 +144,7 @@ function ofConfiguration(
   // Report a conflict on the object that is in a file, because the user is editing that one.
   const second = at({ kind: object.kind, namespace: installNamespace, name: other })
   const [first, rest] = blamed?.file === undefined && second?.file !== undefined ? [second, blamed] : [blamed, second]
-  const named = rest === undefined ? { ...object, name: other } : idOf(rest.object, installNamespace)
+  const named = rest === undefined ? { ...object, name: other } : getObjectId(rest.object, installNamespace)
   const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.lineOf(specPath(field))}`
   const both = `${text}\nit conflicts with ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`
   return finding(severity, first, installNamespace, field ?? "", both, object, specPath(field))
@@ -156,8 +156,8 @@ function ofConfiguration(
  */
 function compileErrors(facts: ConfigurationFacts, mode: BgpMode, namespace: string): readonly ValidationError[] {
   const nodes: readonly NodeFacts[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
-  const first = compile(facts, { mode, namespace })
-  const second = facts.nodes.length > 0 ? first : compile({ ...facts, nodes }, { mode, namespace })
+  const first = compileConfiguration(facts, { mode, namespace })
+  const second = facts.nodes.length > 0 ? first : compileConfiguration({ ...facts, nodes }, { mode, namespace })
   const found = [...(first.ok ? [] : first.error), ...(second.ok ? [] : second.error)]
   const seen = new Set<string>()
   return found.filter(({ object, text }) => {
@@ -184,7 +184,9 @@ function finding(
   named?: { readonly kind: string; readonly name: string },
   path = field,
 ): ManifestFinding {
-  const id = manifest ? idOf(manifest.object, installNamespace) : named && { ...named, namespace: installNamespace }
+  const id = manifest
+    ? getObjectId(manifest.object, installNamespace)
+    : named && { ...named, namespace: installNamespace }
   const file = manifest?.file
   return omitUndefined({
     severity,
@@ -197,15 +199,15 @@ function finding(
 }
 
 function isOldConfiguration({ object }: LocatedObject): boolean {
-  const config = textOf(objectAt(object, "data")["config"])
+  const config = asString(getObjectAt(object, "data")["config"])
   return object["kind"] === "ConfigMap" && /^[ \t]*address-pools:/m.test(config)
 }
 
 /** Returns true for a non-empty ConfigMap `bgpextras`, which only FRR mode reads. */
 function isBgpExtras({ object }: LocatedObject, installNamespace: string): boolean {
-  const { kind, namespace, name } = idOf(object, installNamespace)
+  const { kind, namespace, name } = getObjectId(object, installNamespace)
   if (kind !== "ConfigMap" || name !== "bgpextras" || namespace !== installNamespace) return false
-  return textOf(objectAt(object, "data")["extras"]).trim() !== ""
+  return asString(getObjectAt(object, "data")["extras"]).trim() !== ""
 }
 
 function inFileOrder(a: ManifestFinding, b: ManifestFinding): number {

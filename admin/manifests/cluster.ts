@@ -2,15 +2,15 @@ import { UserError } from "../../common/user-error.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import {
   type Collection,
-  endpointSlices,
-  namespaces,
-  nodes,
-  pods,
-  secrets,
-  services,
+  endpointSliceCollection,
+  namespaceCollection,
+  nodeCollection,
+  podCollection,
+  secretCollection,
+  serviceCollection,
 } from "../../kubernetes/client/collections.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
 
@@ -42,30 +42,31 @@ export const readCluster = (
   installNamespace: string,
   parts: "everything" | "configuration",
   more: readonly Collection[] = [],
-): Promise<ClusterObjects> => withCluster(options, (cluster) => listObjects(cluster, installNamespace, parts, more))
+): Promise<ClusterObjects> =>
+  withCluster(options, (cluster) => listClusterObjects(cluster, installNamespace, parts, more))
 
 /** Returns the essential and the optional collections that decisions depend on. */
-export function collectionsFor(installNamespace: string, parts: "everything" | "configuration") {
+export function selectCollections(installNamespace: string, parts: "everything" | "configuration") {
   const resources = Object.values(configurationCollections(installNamespace))
   return parts === "everything"
     ? {
-        essential: [services, endpointSlices, nodes, namespaces, ...resources],
-        useful: [pods(installNamespace, ""), serviceCidrs, controllerConfigMaps(installNamespace)],
+        essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
+        useful: [podCollection(installNamespace, ""), serviceCidrs, controllerConfigMaps(installNamespace)],
       }
-    : { essential: [nodes, namespaces, ...resources], useful: [secrets(installNamespace)] }
+    : { essential: [nodeCollection, namespaceCollection, ...resources], useful: [secretCollection(installNamespace)] }
 }
 
 /**
  * Works like `readCluster` on an existing connection.
  * @throws {UserError} if an essential list fails.
  */
-export async function listObjects(
+export async function listClusterObjects(
   cluster: Cluster,
   installNamespace: string,
   parts: "everything" | "configuration",
   more: readonly Collection[] = [],
 ): Promise<ClusterObjects> {
-  const { essential, useful: usual } = collectionsFor(installNamespace, parts)
+  const { essential, useful: usual } = selectCollections(installNamespace, parts)
   const useful = [...usual, ...more]
   const all = (collections: readonly Collection[]) =>
     Promise.all(collections.map((one) => listCollection(cluster, one)))
@@ -105,9 +106,9 @@ export async function listCollection(
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 403)
       return { resource, failure: `forbidden (missing right: ${listRight({ path, resource, apiVersion })})` }
     if (!answer.ok) return { resource, failure: answer.error.message }
-    const items = listOf(objectAt(answer.value)["items"]).filter(isObject)
+    const items = asArray(getObjectAt(answer.value)["items"]).filter(isObject)
     objects.push(...items.map((item) => ({ ...item, apiVersion, kind })))
-    next = textOf(objectAt(answer.value, "metadata")["continue"]) || undefined
+    next = asString(getObjectAt(answer.value, "metadata")["continue"]) || undefined
     if (next === undefined) return { objects }
   }
   return { resource, failure: `there are more than ${maxPages * pageSize} objects` }

@@ -1,4 +1,11 @@
-import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asString,
+  asStringArray,
+} from "../../kubernetes/client/json.ts"
 import type { ObjectSet } from "./objects.ts"
 
 /** The IP families of a cluster, primary first. */
@@ -15,9 +22,9 @@ export function inferClusterFamilies(objects: ObjectSet): {
   const all = [...objects.values()]
   const of = (wanted: string) => all.filter(({ kind }) => kind === wanted)
   const services = of("Service")
-  const own = services.find((service) => textOf(objectAt(service, "metadata")["name"]) === "kubernetes")
-  const ranges = of("ServiceCIDR").flatMap((object) => textsOf(objectAt(object, "spec")["cidrs"]))
-  const networks = of("Node").flatMap((object) => textsOf(objectAt(object, "spec")["podCIDRs"]))
+  const own = services.find((service) => asString(getObjectAt(service, "metadata")["name"]) === "kubernetes")
+  const ranges = of("ServiceCIDR").flatMap((object) => asStringArray(getObjectAt(object, "spec")["cidrs"]))
+  const networks = of("Node").flatMap((object) => asStringArray(getObjectAt(object, "spec")["podCIDRs"]))
   const candidates = [...[own, ...services].map((service) => clusterIPs(service)[0] ?? ""), ...ranges, ...networks]
   const primary = candidates.map(familyOf).find((family) => family !== undefined) ?? "IPv4"
   const other = primary === "IPv4" ? "IPv6" : "IPv4"
@@ -27,8 +34,8 @@ export function inferClusterFamilies(objects: ObjectSet): {
 }
 
 const clusterIPs = (service: JsonObject | undefined): readonly string[] => {
-  const { clusterIPs, clusterIP } = objectAt(service, "spec")
-  const all = textsOf(clusterIPs)
+  const { clusterIPs, clusterIP } = getObjectAt(service, "spec")
+  const all = asStringArray(clusterIPs)
   return all.length > 0 || typeof clusterIP !== "string" ? all : [clusterIP]
 }
 const familyOf = (ip: string) => (ip.includes(":") ? "IPv6" : ip.includes(".") ? "IPv4" : undefined)
@@ -41,14 +48,14 @@ const placeholder = { IPv4: "0.0.0.0", IPv6: "::" } as const
  * types. Omitted IP families are taken from `before`.
  */
 export function applyServiceDefaults(service: JsonObject, families: ClusterFamilies, before?: JsonObject): JsonObject {
-  const { ipFamilyPolicy, ipFamilies: familiesBefore } = objectAt(before, "spec")
-  const spec = { ipFamilyPolicy, ipFamilies: familiesBefore, ...objectAt(service, "spec") } as JsonObject
-  const type = textOf(spec["type"]) || "ClusterIP"
-  const status = type === "LoadBalancer" ? service["status"] : { ...objectAt(service, "status"), loadBalancer: {} }
+  const { ipFamilyPolicy, ipFamilies: familiesBefore } = getObjectAt(before, "spec")
+  const spec = { ipFamilyPolicy, ipFamilies: familiesBefore, ...getObjectAt(service, "spec") } as JsonObject
+  const type = asString(spec["type"]) || "ClusterIP"
+  const status = type === "LoadBalancer" ? service["status"] : { ...getObjectAt(service, "status"), loadBalancer: {} }
   const existingIPs = clusterIPs(service)
   if (type === "ExternalName" || existingIPs.includes("None")) return { ...service, spec: { ...spec, type }, status }
-  const policy = textOf(spec["ipFamilyPolicy"]) || "SingleStack"
-  const named = textsOf(spec["ipFamilies"])
+  const policy = asString(spec["ipFamilyPolicy"]) || "SingleStack"
+  const named = asStringArray(spec["ipFamilies"])
   const [first = families[0]] = named.length > 0 ? named : existingIPs.flatMap((ip) => familyOf(ip) ?? [])
   const second = named[1] ?? (first === "IPv4" ? "IPv6" : "IPv4")
   const two = policy === "RequireDualStack" || (policy === "PreferDualStack" && families.length === 2)
@@ -64,7 +71,7 @@ export function applyServiceDefaults(service: JsonObject, families: ClusterFamil
       ipFamilies,
       clusterIP: ips[0],
       clusterIPs: ips,
-      ports: listOf(spec["ports"]).map((port) => (isObject(port) ? { protocol: "TCP", ...port } : port)),
+      ports: asArray(spec["ports"]).map((port) => (isObject(port) ? { protocol: "TCP", ...port } : port)),
     },
     status,
   }

@@ -9,16 +9,16 @@ import type {
   ServiceFacts,
   ServiceKey,
 } from "../../config/facts.ts"
-import { namespaceFacts, nodeFacts } from "../../kubernetes/client/facts/cluster.ts"
+import { toNamespaceFacts, toNodeFacts } from "../../kubernetes/client/facts/cluster.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
-import { sliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
-import { resourceFacts } from "../../kubernetes/client/facts/resource.ts"
-import { keepSecret } from "../../kubernetes/client/facts/secret.ts"
-import { serviceFacts } from "../../kubernetes/client/facts/service.ts"
-import { type JsonObject, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
+import { toSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
+import { toResourceFacts } from "../../kubernetes/client/facts/resource.ts"
+import { createSecretReader } from "../../kubernetes/client/facts/secret.ts"
+import { toServiceFacts } from "../../kubernetes/client/facts/service.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
 import { ignoresExcludeLabel } from "./load-balancer-class.ts"
-import { idOf, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"
+import { getObjectId, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"
 
 /** A snapshot of all inputs to allocation and announcement decisions. */
 export interface ClusterFacts {
@@ -35,27 +35,27 @@ export interface ClusterFacts {
 }
 
 /** Converts API objects to facts, with the same code as the daemons. */
-export function clusterFacts(objects: ObjectSet, installNamespace: string, withSecrets = false): ClusterFacts {
+export function buildClusterFacts(objects: ObjectSet, installNamespace: string, withSecrets = false): ClusterFacts {
   const services = new Map<ServiceKey, ServiceFacts>()
   const endpoints = new Map<ServiceKey, Endpoint[]>()
   const nodes = new Map<string, NodeFacts>()
   const namespaces: NamespaceFacts[] = []
   const secrets: SecretFacts[] = []
   const speakers = new Set<string>()
-  const secret = keepSecret()
+  const secret = createSecretReader()
   for (const object of objects.values()) {
-    const { kind, namespace, name } = idOf(object, installNamespace)
-    const whole = { ...object, metadata: { ...objectAt(object, "metadata"), namespace } }
+    const { kind, namespace, name } = getObjectId(object, installNamespace)
+    const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
     if (isMetalLBResource(object)) continue
-    if (kind === "Service") services.set(`${namespace}/${name}`, serviceFacts(whole))
+    if (kind === "Service") services.set(`${namespace}/${name}`, toServiceFacts(whole))
     else if (kind === "EndpointSlice") {
-      const slice = sliceFacts(whole)
+      const slice = toSliceFacts(whole)
       if (slice) endpoints.set(slice.service, [...(endpoints.get(slice.service) ?? []), ...slice.endpoints])
-    } else if (kind === "Node") nodes.set(name, nodeFacts(object))
-    else if (kind === "Namespace") namespaces.push(namespaceFacts(object))
+    } else if (kind === "Node") nodes.set(name, toNodeFacts(object))
+    else if (kind === "Namespace") namespaces.push(toNamespaceFacts(object))
     else if (kind === "Secret" && namespace === installNamespace) secrets.push(secret(encoded(object)))
     else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
-      speakers.add(textOf(objectAt(object, "spec")["nodeName"]))
+      speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))
   }
   const { configuration, unreadable } = resources(objects, installNamespace)
   return {
@@ -83,10 +83,10 @@ function resources(objects: ObjectSet, installNamespace: string) {
     const all: ResourceFacts[] = []
     found[list] = all
     for (const object of objects.values()) {
-      const id = idOf(object, installNamespace)
+      const id = getObjectId(object, installNamespace)
       if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
       const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
-      const facts = resourceFacts(current, kind)
+      const facts = toResourceFacts(current, kind)
       if (facts.ok) all.push(facts.value)
       else unreadable.push({ id, text: facts.error.map(({ path, rule }) => `${path} ${rule}`).join("; ") })
     }
@@ -97,14 +97,17 @@ function resources(objects: ObjectSet, installNamespace: string) {
 
 /** Returns true for a Pod with an IP address and the speaker label of the manifests or the chart. */
 function isSpeaker(pod: JsonObject): boolean {
-  const labels = textMap(objectAt(pod, "metadata")["labels"])
+  const labels = asStringMap(getObjectAt(pod, "metadata")["labels"])
   const component = labels["app.kubernetes.io/component"] ?? labels["component"]
-  return component === "speaker" && textOf(objectAt(pod, "status")["podIP"]) !== ""
+  return component === "speaker" && asString(getObjectAt(pod, "status")["podIP"]) !== ""
 }
 
 /** Moves a password from `stringData` to `data`, as the API server does. */
 function encoded(secret: JsonObject): JsonObject {
-  const { password } = objectAt(secret, "stringData")
+  const { password } = getObjectAt(secret, "stringData")
   if (typeof password !== "string" && password !== null) return secret
-  return { ...secret, data: { ...objectAt(secret, "data"), password: Buffer.from(password ?? "").toString("base64") } }
+  return {
+    ...secret,
+    data: { ...getObjectAt(secret, "data"), password: Buffer.from(password ?? "").toString("base64") },
+  }
 }

@@ -1,11 +1,11 @@
-import { isObject, type JsonObject, listOf, objectAt, textsOf } from "../../kubernetes/client/json.ts"
-import { flagOf } from "../connect/pods.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringArray } from "../../kubernetes/client/json.ts"
+import { readPodFlag } from "../connect/pods.ts"
 
 /** Returns the controller's `--lb-class` from its Pod or Deployment, or an empty string if it has none or is not found. */
-export function loadBalancerClassIn(objects: Iterable<JsonObject>, installNamespace: string): string {
+export function findLoadBalancerClass(objects: Iterable<JsonObject>, installNamespace: string): string {
   return (
     containersIn(objects, installNamespace, "controller").flatMap(
-      (container) => flagOf(container, "lb-class") ?? [],
+      (container) => readPodFlag(container, "lb-class") ?? [],
     )[0] ?? ""
   )
 }
@@ -13,7 +13,9 @@ export function loadBalancerClassIn(objects: Iterable<JsonObject>, installNamesp
 /** Returns true if a speaker Pod or DaemonSet in the namespace has `--ignore-exclude-lb`. */
 export const ignoresExcludeLabel = (objects: Iterable<JsonObject>, installNamespace: string): boolean =>
   containersIn(objects, installNamespace, "speaker").some(({ command, args }) =>
-    [...textsOf(command), ...textsOf(args)].some((word) => /^--?ignore-exclude-lb(=(1|t|true))?$/i.test(word)),
+    [...asStringArray(command), ...asStringArray(args)].some((word) =>
+      /^--?ignore-exclude-lb(=(1|t|true))?$/i.test(word),
+    ),
   )
 
 function containersIn(
@@ -22,10 +24,10 @@ function containersIn(
   component: string,
 ): readonly JsonObject[] {
   return [...objects]
-    .filter((object) => objectAt(object, "metadata")["namespace"] === installNamespace)
+    .filter((object) => getObjectAt(object, "metadata")["namespace"] === installNamespace)
     .map((object) =>
-      object["kind"] === "Pod" ? objectAt(object, "spec") : objectAt(object, "spec", "template", "spec"),
+      object["kind"] === "Pod" ? getObjectAt(object, "spec") : getObjectAt(object, "spec", "template", "spec"),
     )
-    .flatMap(({ containers }) => listOf(containers).filter(isObject))
+    .flatMap(({ containers }) => asArray(containers).filter(isObject))
     .filter(({ name }) => name === component || name === `metallb-${component}`)
 }

@@ -1,4 +1,4 @@
-import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 
 /** Identifies an object regardless of its API version. */
 export interface ObjectId {
@@ -16,39 +16,39 @@ export const metallbGroup = "metallb.io"
  * Returns an object's ID. The namespace defaults to `installNamespace` for MetalLB resources and Secrets, and to
  * `default` otherwise.
  */
-export function idOf(object: JsonObject, installNamespace: string): ObjectId {
-  const metadata = objectAt(object, "metadata")
-  const kind = textOf(object["kind"])
-  const declared = textOf(metadata["namespace"])
+export function getObjectId(object: JsonObject, installNamespace: string): ObjectId {
+  const metadata = getObjectAt(object, "metadata")
+  const kind = asString(object["kind"])
+  const declared = asString(metadata["namespace"])
   const fallback = isMetalLBResource(object) || kind === "Secret" ? installNamespace : "default"
-  return { kind, namespace: clusterScoped.has(kind) ? "" : declared || fallback, name: textOf(metadata["name"]) }
+  return { kind, namespace: clusterScoped.has(kind) ? "" : declared || fallback, name: asString(metadata["name"]) }
 }
 
 /** Returns the key of an object in an `ObjectSet`. */
-export const keyOfId = ({ kind, namespace, name }: ObjectId): string => `${kind} ${namespace}/${name}`
+export const toObjectKey = ({ kind, namespace, name }: ObjectId): string => `${kind} ${namespace}/${name}`
 
 /** Formats an ID for output: `IPAddressPool metallb-system/blue`. */
 export const formatObjectId = ({ kind, namespace, name }: ObjectId): string =>
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`
 
 /** Returns the API group, which is empty for the core group. */
-export const groupOf = ({ apiVersion }: JsonObject): string => {
-  const [group = "", version] = textOf(apiVersion).split("/")
+export const getApiGroup = ({ apiVersion }: JsonObject): string => {
+  const [group = "", version] = asString(apiVersion).split("/")
   return version === undefined ? "" : group
 }
 
 /** Returns true for an object of the group `metallb.io`. */
-export const isMetalLBResource = (object: JsonObject): boolean => groupOf(object) === metallbGroup
+export const isMetalLBResource = (object: JsonObject): boolean => getApiGroup(object) === metallbGroup
 
-/** The objects of a cluster, by `keyOfId`. */
+/** The objects of a cluster, by `toObjectKey`. */
 export type ObjectSet = ReadonlyMap<string, JsonObject>
 
-/** Indexes objects by `keyOfId`. The last of two duplicates wins. */
-export const objectSet = (objects: Iterable<JsonObject>, installNamespace: string): ObjectSet =>
-  new Map([...objects].map((object) => [keyOfId(idOf(object, installNamespace)), object]))
+/** Indexes objects by `toObjectKey`. The last of two duplicates wins. */
+export const createObjectSet = (objects: Iterable<JsonObject>, installNamespace: string): ObjectSet =>
+  new Map([...objects].map((object) => [toObjectKey(getObjectId(object, installNamespace)), object]))
 
 /** Returns the namespace of the MetalLB resources, or undefined if none has one. Among several, metallb-system wins. */
-export function namespaceOfResources(objects: readonly JsonObject[]): string | undefined {
-  const namespaces = objects.filter(isMetalLBResource).map((object) => idOf(object, "").namespace)
+export function inferInstallNamespace(objects: readonly JsonObject[]): string | undefined {
+  const namespaces = objects.filter(isMetalLBResource).map((object) => getObjectId(object, "").namespace)
   return namespaces.includes("metallb-system") ? "metallb-system" : namespaces.find((name) => name !== "")
 }

@@ -1,8 +1,8 @@
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import { readPools } from "../../config/pools.ts"
-import { isBuggy } from "../../decisions/allocation/capacity.ts"
+import { isBuggyAddress } from "../../decisions/allocation/capacity.ts"
 import { findConfigurationUses } from "../../decisions/allocation/known-uses.ts"
-import { familyOf, type Ip, ipToNumber } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import { apiGroup } from "../../common/api-group.ts"
 
@@ -17,7 +17,7 @@ export function* findPoolWarnings(facts: ConfigurationFacts) {
     const object = { kind: "IPAddressPool", name } as const
     const inUse = uses
       .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
-      .filter(([ip]) => !(avoidBuggyIPs && isBuggy(ipToNumber(ip), familyOf(ip))))
+      .filter(([ip]) => !(avoidBuggyIPs && isBuggyAddress(ipToNumber(ip), getIpFamily(ip))))
     if (inUse.length > 0) {
       const lines = inUse.slice(0, maxListed).map(([ip, use]) => `${ip} is ${use}.`)
       if (inUse.length > maxListed) lines.push(`There are ${inUse.length - maxListed} more.`)

@@ -1,6 +1,6 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import { type Collection, metallbCollection, sessionStateCollection } from "../../kubernetes/client/collections.ts"
-import { type JsonObject, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kubernetes/client/json.ts"
 
 /** The state that speakers report in status objects. It reflects the active configuration, which may not be the newest. */
 export interface ReportedStatus {
@@ -27,7 +27,7 @@ export interface ReportedAnnouncements {
 }
 
 /** Returns the collections of the speakers' status objects. */
-export const reportedStatusCollections = (installNamespace: string): readonly Collection[] => [
+export const listStatusCollections = (installNamespace: string): readonly Collection[] => [
   sessionStateCollection(installNamespace),
   metallbCollection(installNamespace, "servicel2statuses", "ServiceL2Status"),
   metallbCollection(installNamespace, "servicebgpstatuses", "ServiceBGPStatus"),
@@ -39,7 +39,7 @@ export function readReportedStatus(objects: Iterable<JsonObject>): ReportedStatu
   const announced = new Map<ServiceKey, ReportedAnnouncements>()
   for (const object of objects) {
     const { kind } = object
-    if (kind === "BGPSessionState") sessions.push(sessionIn(objectAt(object, "status")))
+    if (kind === "BGPSessionState") sessions.push(sessionIn(getObjectAt(object, "status")))
     else if (kind === "ServiceL2Status" || kind === "ServiceBGPStatus") {
       const { key, reported } = announcementIn(object)
       const others = announced.get(key)
@@ -60,13 +60,13 @@ const known = new WeakMap<JsonObject, ServiceEntry>()
 function announcementIn(object: JsonObject): ServiceEntry {
   const before = known.get(object)
   if (before !== undefined) return before
-  const { node: name, serviceNamespace, serviceName, peers } = objectAt(object, "status")
-  const node = textOf(name)
+  const { node: name, serviceNamespace, serviceName, peers } = getObjectAt(object, "status")
+  const node = asString(name)
   const reported: ReportedAnnouncements =
     object["kind"] === "ServiceL2Status"
       ? { layer2: [node], bgp: [] }
-      : { layer2: [], bgp: [{ node, peers: textsOf(peers) }] }
-  const one = { key: `${textOf(serviceNamespace)}/${textOf(serviceName)}`, reported }
+      : { layer2: [], bgp: [{ node, peers: asStringArray(peers) }] }
+  const one = { key: `${asString(serviceNamespace)}/${asString(serviceName)}`, reported }
   known.set(object, one)
   return one
 }
@@ -77,9 +77,9 @@ const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements):
 })
 
 const sessionIn = (status: JsonObject): ReportedSession => ({
-  node: textOf(status["node"]),
-  peer: textOf(status["peerName"]),
-  address: textOf(status["peer"]),
-  state: textOf(status["bgpStatus"]),
-  lastError: textOf(status["lastError"]),
+  node: asString(status["node"]),
+  peer: asString(status["peerName"]),
+  address: asString(status["peer"]),
+  state: asString(status["bgpStatus"]),
+  lastError: asString(status["lastError"]),
 })

@@ -12,7 +12,7 @@ const maxFiles = 10_000
  * Reads files and directories as `kubectl -f` does. `-` is standard input.
  * @throws {UserError} if a path cannot be read or a size limit is exceeded.
  */
-export async function readSources(paths: readonly string[], recursive: boolean): Promise<ManifestSource[]> {
+export async function readManifestSources(paths: readonly string[], recursive: boolean): Promise<ManifestSource[]> {
   const sources: ManifestSource[] = []
   let left = maxBytes
   for (const file of paths.flatMap((argument) => filesOf(argument, recursive))) {
@@ -31,13 +31,13 @@ export async function readSources(paths: readonly string[], recursive: boolean):
  * @throws {UserError} if a file cannot be read.
  */
 export async function loadManifests(paths: readonly string[], recursive: boolean): Promise<ClassifiedManifests> {
-  const sources = await readSources(paths, recursive)
+  const sources = await readManifestSources(paths, recursive)
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
       path.join(path.dirname(name), file),
     ),
   )
-  const nearby = await readSources(
+  const nearby = await readManifestSources(
     [...new Set(candidates)].filter((file) => fs.existsSync(file)),
     false,
   )

@@ -1,8 +1,15 @@
 import path from "node:path"
 import { apiGroup } from "../../common/api-group.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asString,
+  asStringArray,
+} from "../../kubernetes/client/json.ts"
 import { checkObject, type ObjectError } from "./check-object.ts"
-import { isMetalLBResource, metallbGroup, namespaceOfResources } from "./objects.ts"
+import { isMetalLBResource, metallbGroup, inferInstallNamespace } from "./objects.ts"
 import { type FileError, type Manifest, type ParsedManifests, patchText, templateText } from "./parse.ts"
 
 /** A document that kustomize or a variable substitution has to process before Kubernetes sees it. `text` says how. */
@@ -48,7 +55,8 @@ export function classifyManifests(
     const variables = variablesIn(object)
     const [first] = variables
     if (isKustomization(manifest)) {
-      if (listOf(object["patches"]).some((patch) => "patch" in objectAt(patch))) skip("patches", patchText, () => true)
+      if (asArray(object["patches"]).some((patch) => "patch" in getObjectAt(patch)))
+        skip("patches", patchText, () => true)
     } else if (isPatch) skip("", patchText, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
     else if (first !== undefined) {
       const text =
@@ -58,27 +66,27 @@ export function classifyManifests(
       skip(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
     } else complete.push(withKustomizedNamespace(manifest, kustomizations))
   }
-  const namespace = namespaceOfResources(complete.map(({ object }) => object))
+  const namespace = inferInstallNamespace(complete.map(({ object }) => object))
   return { manifests: complete, errors: parseErrors.filter((error) => !needsRendering(error)), unrendered, namespace }
 }
 
 const isKustomization = ({ object }: Manifest): boolean =>
-  textOf(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")
+  asString(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")
 
 /** Returns the absolute paths in these lists of a kustomization. */
 const listedFiles = ({ file, object }: Manifest, ...lists: readonly string[]): readonly string[] =>
-  textsOf(lists.flatMap((list) => listOf(object[list])).map((item) => (isObject(item) ? item["path"] : item))).map(
-    (name) => path.resolve(path.dirname(file), name),
-  )
+  asStringArray(
+    lists.flatMap((list) => asArray(object[list])).map((item) => (isObject(item) ? item["path"] : item)),
+  ).map((name) => path.resolve(path.dirname(file), name))
 
 /** A kustomization's namespace overrides that of its resources. */
 function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Manifest[]): Manifest {
   const parent = kustomizations.find((one) => listedFiles(one, "resources").includes(path.resolve(manifest.file)))
-  const namespace = textOf(parent?.object["namespace"])
+  const namespace = asString(parent?.object["namespace"])
   if (namespace === "" || variablePattern.test(namespace)) return manifest
   return {
     ...manifest,
-    object: { ...manifest.object, metadata: { ...objectAt(manifest.object, "metadata"), namespace } },
+    object: { ...manifest.object, metadata: { ...getObjectAt(manifest.object, "metadata"), namespace } },
   }
 }
 
@@ -87,19 +95,19 @@ function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Ma
  * contain any characters, and is skipped.
  */
 function variablesIn(object: JsonObject): readonly { readonly field: string; readonly name?: string }[] {
-  if (!isMetalLBResource(object) && objectAt(object, "spec")["type"] !== "LoadBalancer") return []
-  const { name, namespace, annotations } = objectAt(object, "metadata")
+  if (!isMetalLBResource(object) && getObjectAt(object, "spec")["type"] !== "LoadBalancer") return []
+  const { name, namespace, annotations } = getObjectAt(object, "metadata")
   const prefixes = [apiGroup, metallbGroup, "metallb.universe.tf"]
-  const ownAnnotations = Object.entries(objectAt(annotations)).filter(([key]) =>
+  const ownAnnotations = Object.entries(getObjectAt(annotations)).filter(([key]) =>
     prefixes.some((prefix) => key.startsWith(prefix)),
   )
   function search(value: unknown, field: string): ReturnType<typeof variablesIn> {
     if (Array.isArray(value)) return value.flatMap((item, index) => search(item, `${field}[${index}]`))
     if (isObject(value)) return Object.entries(value).flatMap(([key, inner]) => search(inner, `${field}.${key}`))
     if (field === "spec.password") return []
-    const variable = variablePattern.exec(textOf(value))?.[1]
+    const variable = variablePattern.exec(asString(value))?.[1]
     if (variable !== undefined) return [{ field, name: variable }]
-    return textOf(value).includes("{{") ? [{ field }] : []
+    return asString(value).includes("{{") ? [{ field }] : []
   }
   return [
     ...search({ name, namespace, annotations: Object.fromEntries(ownAnnotations) }, "metadata"),

@@ -5,21 +5,21 @@ import { readAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
 import { decodeProbeConflicts, probeConfigMap } from "../../config/address-probes.ts"
 import { parseRecords, retentionConfigMap } from "../../config/address-records.ts"
-import { compile, selectAllocationFacts } from "../../config/compile.ts"
+import { compileConfiguration, selectAllocationFacts } from "../../config/compile.ts"
 import type { ConfigurationFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
-import { decideAllocation, hasReleased } from "../../decisions/allocation/decide.ts"
+import { decideAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
 import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
 import { findConfigurationUses, findServiceUses } from "../../decisions/allocation/known-uses.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
-import { currentAddresses } from "../../decisions/allocation/request.ts"
+import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import { Reservations } from "../../decisions/allocation/reservations.ts"
-import { textMap } from "../../kubernetes/client/json.ts"
-import { keyOfId, type ObjectSet } from "../manifests/objects.ts"
+import { asStringMap } from "../../kubernetes/client/json.ts"
+import { toObjectKey, type ObjectSet } from "../manifests/objects.ts"
 
 /** The verdict of one simulated reconcile. */
 export interface SimulatedReconcile {
@@ -56,7 +56,8 @@ export class AllocationSimulator {
 
   constructor(options: SimulationOptions) {
     const { namespace, objects } = options
-    const dataOf = (name: string) => textMap(objects?.get(keyOfId({ kind: "ConfigMap", namespace, name }))?.["data"])
+    const dataOf = (name: string) =>
+      asStringMap(objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
     // After an import, the duration is missing until the controller has written the ConfigMap.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = dataOf(retentionConfigMap)
     this.#options = options
@@ -76,7 +77,7 @@ export class AllocationSimulator {
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
   configure(configuration: ConfigurationFacts): readonly ValidationError[] {
     this.#reservations.setKnownUses("configuration", findConfigurationUses(configuration))
-    const compiled = compile(selectAllocationFacts(configuration), { namespace: this.#options.namespace })
+    const compiled = compileConfiguration(selectAllocationFacts(configuration), { namespace: this.#options.namespace })
     if (!compiled.ok) return compiled.error
     if (!isDeepStrictEqual(this.#pools, compiled.value.pools)) this.#replacePools(compiled.value.pools)
     return []
@@ -118,9 +119,9 @@ export class AllocationSimulator {
       const verdict = this.#decide(entry.facts)
       entry.last = verdict
       entry.facts = applyVerdict(entry.facts, verdict)
-      this.#reservations.retention.update(entry.facts, currentAddresses(entry.facts), pools, nowMs)
+      this.#reservations.retention.update(entry.facts, parseCurrentAddresses(entry.facts), pools, nowMs)
       results.push({ key, verdict })
-      if (hasReleased(before, this.#table.assignmentOf(key))) this.#requeueWaiting()
+      if (releasesAddress(before, this.#table.assignmentOf(key))) this.#requeueWaiting()
     }
     for (const facts of deferred) this.#queue.add(facts)
     return results

@@ -3,8 +3,8 @@ import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announc
 import { describeServiceReason } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { bgpReasonsOf, layer2ReasonsOf } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { unique } from "../../diagnosis/words.ts"
+import { listBgpReasons, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { deduplicate } from "../../diagnosis/words.ts"
 
 /** The changes to the layer 2 node and the BGP routes of one Service. `changes` is false if there are none. */
 export interface AnnouncementChange {
@@ -40,9 +40,9 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
     bgp: {
       starts: groupRoutes(starts),
       stops: groupRoutes(stops),
-      reasons: unique(
+      reasons: deduplicate(
         [...changed].flatMap(
-          (node) => serviceReasons(after, node) ?? bgpReasonsOf(after.verdicts.get(node)).map(describeBgpReason),
+          (node) => serviceReasons(after, node) ?? listBgpReasons(after.verdicts.get(node)).map(describeBgpReason),
         ),
       ),
     },
@@ -70,12 +70,12 @@ const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
 /** Returns the leader's reasons or, without a leader, each node's reasons for not announcing. */
 function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   const leader = after.layer2?.node
-  if (leader !== undefined) return layer2ReasonsOf(after.verdicts.get(leader)).map(describeLayer2Reason)
+  if (leader !== undefined) return listLayer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
   const describeKnown = (reason: Layer2Reason) =>
     reason.rule === "members-unknown" ? [] : [describeLayer2Reason(reason)]
-  return unique(
+  return deduplicate(
     [...after.verdicts.keys()].flatMap(
-      (node) => serviceReasons(after, node) ?? layer2ReasonsOf(after.verdicts.get(node)).flatMap(describeKnown),
+      (node) => serviceReasons(after, node) ?? listLayer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
     ),
   )
 }

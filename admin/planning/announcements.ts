@@ -3,12 +3,12 @@ import type { Layer2Reason } from "../../decisions/announcement/layer2-reasons.t
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import {
   type ServiceWithEndpoints,
-  servicesSharing,
-  sharedAddressOf,
+  findSharingServices,
+  buildSharedAddress,
 } from "../../decisions/announcement/shared-address.ts"
 import { NameIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { compile } from "../../config/compile.ts"
+import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { selectsAny } from "../../config/selector.ts"
@@ -43,11 +43,11 @@ export function compileActiveConfiguration(
   const snapshots = new Map<string, Snapshot>()
   const { peers, bgpAdvertisements } = facts.configuration
   const differs = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
-  const everywhere = compile(facts.configuration, { namespace })
+  const everywhere = compileConfiguration(facts.configuration, { namespace })
   const validSubset =
     everywhere.ok || before !== undefined ? undefined : compileValidSubset(facts.configuration, namespace)
   for (const nodeName of facts.nodes.keys()) {
-    const compiled = differs ? compile(facts.configuration, { nodeName, namespace }) : everywhere
+    const compiled = differs ? compileConfiguration(facts.configuration, { nodeName, namespace }) : everywhere
     const snapshot = compiled.ok ? compiled.value : (before?.snapshots.get(nodeName) ?? validSubset?.snapshot)
     if (snapshot !== undefined) snapshots.set(nodeName, snapshot)
   }
@@ -68,7 +68,7 @@ function sharersIn({ services, endpoints }: ClusterFacts): ActiveConfiguration["
   for (const [key, service] of services) byAddress.update(key, [], addressesOf(service))
   return (own) =>
     [
-      ...servicesSharing(
+      ...findSharingServices(
         addressesOf(own),
         (ip) => byAddress.get(ip),
         (key) => addressesOf(services.get(key)),
@@ -92,7 +92,7 @@ function compileValidSubset(configuration: ConfigurationFacts, namespace: string
   const without = new Set<string>()
   let left = configuration
   for (;;) {
-    const compiled = compile(left, { namespace })
+    const compiled = compileConfiguration(left, { namespace })
     if (compiled.ok) return { snapshot: compiled.value, without: [...without] }
     const before = without.size
     for (const { object } of compiled.error) {
@@ -114,7 +114,7 @@ export interface SpeakerContext {
 }
 
 /** The result for a Service that does not exist. */
-export const unannounced: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
+export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
  * Computes which nodes announce a Service. Unless `inFull` is set, the election runs only once, and the other nodes'
@@ -135,7 +135,7 @@ export function predictAnnouncements(
   const group = [{ service, endpoints }, ...sharersOf(service)]
   const decide = (on: ClusterView) =>
     decideService(service, endpoints, on, {
-      shared: on.speakers === "unknown" ? undefined : sharedAddressOf(group, on),
+      shared: on.speakers === "unknown" ? undefined : buildSharedAddress(group, on),
     })
   const decideOn = (nodeName: string, snapshot: Snapshot, elect: boolean) =>
     speakerContext.live?.verdict(nodeName, service.key) ??
@@ -147,7 +147,7 @@ export function predictAnnouncements(
     verdicts.set(node, verdict)
     const { decision } = verdict
     if (decision.kind !== "considered") continue
-    leader ??= leaderIn(decision.layer2.reasons)
+    leader ??= findLeader(decision.layer2.reasons)
     if (decision.bgp.decision.kind !== "announce") continue
     for (const { prefix, peers } of decision.bgp.decision.routes) {
       const to = peersOf(speakerContext.live?.peers(node) ?? peersFor(snapshot, speakerContext.nodes.get(node)), peers)
@@ -177,7 +177,7 @@ function speakerNodes(
 }
 
 /** Returns the winner of the layer 2 election, or undefined if none was held. */
-export const leaderIn = (reasons: readonly Layer2Reason[]): string | undefined =>
+export const findLeader = (reasons: readonly Layer2Reason[]): string | undefined =>
   reasons.flatMap((reason) => (reason.rule === "election" ? reason.candidates : []))[0]?.node
 
 function view(

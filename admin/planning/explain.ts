@@ -2,15 +2,15 @@ import { checkPoolAccess, rankPools } from "../../decisions/allocation/compatibi
 import {
   type AllocationReason,
   describeAllocationReason,
-  describeRefusal,
-  methodText,
+  describeAllocationRefusal,
+  assignmentMethodText,
 } from "../../decisions/allocation/reasons.ts"
 import {
   poolAnnotation,
-  requestedAddresses,
-  requestedPool,
-  sharingTermsOf,
-  requestedPools,
+  parseRequestedAddresses,
+  getRequestedPool,
+  getSharingTerms,
+  getRequestedPools,
 } from "../../decisions/allocation/request.ts"
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
@@ -19,13 +19,13 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
+import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import { formatObjectId, type ObjectSet } from "../manifests/objects.ts"
 import { type ReportedStatus, type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
-import { singleLine } from "../../common/plain-text.ts"
-import { annotationWarnings } from "../../diagnosis/annotations.ts"
-import { candidatesOf } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { isUp } from "../status/session-states.ts"
+import { toSingleLine } from "../../common/plain-text.ts"
+import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
+import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { isSessionUp } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfiguration } from "./announcements.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
@@ -88,7 +88,7 @@ export function createExplainer(
   objects: ObjectSet,
   options: ExplainOptions,
 ): (key: ServiceKey) => Explanation | undefined {
-  const facts = clusterFacts(objects, options.installNamespace)
+  const facts = buildClusterFacts(objects, options.installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileActiveConfiguration(facts, options.installNamespace)
@@ -120,8 +120,8 @@ function explainOne(
     addresses,
     pool,
     request: [
-      ...describeRequest(service).map(singleLine),
-      ...annotationWarnings(service).map((text) => `warning: ${text}`),
+      ...describeRequest(service).map(toSingleLine),
+      ...findAnnotationWarnings(service).map((text) => `warning: ${text}`),
     ],
     allocation: explainAllocation(service, allocation, options),
     sharesWith: [...facts.services.values()]
@@ -148,14 +148,14 @@ function explainOne(
 
 function describeRequest(service: ServiceFacts): readonly string[] {
   const { type, loadBalancerClass, clusterIPs, ipFamilyPolicy, ipFamilies, externalTrafficPolicy } = service
-  const requested = requestedAddresses(service)
-  const pool = requestedPool(service)
-  const { sharing, ports } = sharingTermsOf(service)
+  const requested = parseRequestedAddresses(service)
+  const pool = getRequestedPool(service)
+  const { sharing, ports } = getSharingTerms(service)
   return [
     `type ${type}${loadBalancerClass === undefined ? "" : `, class ${loadBalancerClass}`}`,
     `${ipFamilyPolicy || "SingleStack"} ${ipFamilies.join(", ")}, cluster IPs ${clusterIPs.join(", ") || "none"}`,
     ...(requested.ok && requested.value.length > 0 ? [`addresses ${requested.value.join(", ")}`] : []),
-    ...(requested.ok ? [] : [describeRefusal(requested.error)]),
+    ...(requested.ok ? [] : [describeAllocationRefusal(requested.error)]),
     ...(pool === "" ? [] : [`pool ${pool}`]),
     ...(sharing === ""
       ? []
@@ -198,19 +198,19 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, r
   const { pinned, open } = rankPools(service, pools)
   const tried = [...pinned, ...open]
   const order = [...tried, ...[...pools.values()].filter((pool) => !tried.includes(pool))]
-  const requested = requestedAddresses(service)
-  const requestedName = requestedPool(service)
+  const requested = parseRequestedAddresses(service)
+  const requestedName = getRequestedPool(service)
   const assigned = reasons.find((reason) => reason.kind === "assigned")
   return order.map((pool) => {
     const refusals = reasons.filter((reason) => reason.kind === "pool-skipped" && reason.pool === pool.name)
     const refused = checkPoolAccess(pool, service)
     const result = (): string => {
       if (assigned?.pool.split(",").includes(pool.name))
-        return `would assign ${assigned.addresses.join(", ")} (${methodText[assigned.method]})`
+        return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodText[assigned.method]})`
       if (refusals.length > 0) return [...new Set(refusals.map(describeAllocationReason))].join("; ")
-      if (refused !== undefined) return describeRefusal(refused)
+      if (refused !== undefined) return describeAllocationRefusal(refused)
       if (requested.ok && requested.value.length > 0) return "skipped: the Service requests specific addresses"
-      if (requestedName !== "" && !requestedPools(service).includes(pool.name))
+      if (requestedName !== "" && !getRequestedPools(service).includes(pool.name))
         return `skipped: the Service requests pool ${requestedName}`
       const refusal = reasons.findLast((reason) => reason.kind === "not-assigned")
       if (requestedName !== "") return refusal === undefined ? "skipped" : describeAllocationReason(refusal)
@@ -248,7 +248,7 @@ function explainAnnouncements(
   const unevaluated = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
   return omitUndefined({
     layer2: leader,
-    order: candidatesOf(decided),
+    order: listCandidates(decided),
     election,
     nodes: [
       ...[...verdicts].map(([node, verdict]): NodeExplanation => {
@@ -286,7 +286,7 @@ const downSessions = (
   routes: readonly { readonly peers: readonly string[] }[],
 ): readonly ReportedSession[] =>
   sessions.filter(
-    (one) => one.node === node && !isUp(one.state) && routes.some(({ peers }) => peers.includes(one.peer)),
+    (one) => one.node === node && !isSessionUp(one.state) && routes.some(({ peers }) => peers.includes(one.peer)),
   )
 
 const downText = ({ peer, state, lastError }: ReportedSession): string =>

@@ -3,20 +3,20 @@ import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
-import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { applyManifest, isSameObject } from "../manifests/apply.ts"
 import { checkNamespace, checkObject } from "../manifests/check-object.ts"
 import { type ClusterFamilies, applyServiceDefaults, inferClusterFamilies } from "../manifests/complete-service.ts"
-import { type ClusterFacts, clusterFacts } from "../manifests/facts.ts"
-import { idOf, formatObjectId, isMetalLBResource, keyOfId, type ObjectSet } from "../manifests/objects.ts"
+import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectSet } from "../manifests/objects.ts"
 import type { Manifest } from "../manifests/parse.ts"
 import { AllocationSimulator, type SimulatedReconcile } from "./allocation.ts"
 import {
   predictAnnouncements,
   type ActiveConfiguration,
   compileActiveConfiguration,
-  unannounced,
+  noAnnouncements,
   type SpeakerContext,
 } from "./announcements.ts"
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
@@ -65,9 +65,9 @@ export interface ServiceChange {
 }
 
 /** Predicts the changes that applying `manifests` to the `present` objects would cause. Does no I/O. */
-export function plan(present: ObjectSet, manifests: readonly Manifest[], options: PlanOptions): Plan {
+export function planChanges(present: ObjectSet, manifests: readonly Manifest[], options: PlanOptions): Plan {
   const { installNamespace } = options
-  const now = clusterFacts(present, installNamespace)
+  const now = buildClusterFacts(present, installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: installNamespace, objects: present })
   const initialErrors = allocation.start(now.services.values(), now.configuration)
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
@@ -86,7 +86,7 @@ export function plan(present: ObjectSet, manifests: readonly Manifest[], options
     )
   }
   reconciles.push(...allocation.settle())
-  const then = clusterFacts(applying.objects, installNamespace)
+  const then = buildClusterFacts(applying.objects, installNamespace)
   const before = compileActiveConfiguration(now, installNamespace)
   const after = compileActiveConfiguration(then, installNamespace, before)
   const errors = [
@@ -154,8 +154,8 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
   const errors: PlanError[] = []
   const notes: string[] = []
   for (const { object: manifest } of manifests) {
-    const id = idOf(manifest, installNamespace)
-    const key = keyOfId(id)
+    const id = getObjectId(manifest, installNamespace)
+    const key = toObjectKey(id)
     const existing = objects.get(key)
     const schemaErrors = [...checkObject(manifest).errors, ...checkNamespace(manifest, installNamespace)]
     for (const { path, text } of schemaErrors)
@@ -167,7 +167,7 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
     if (change === "refused" || change === "none") continue
     objects.set(key, next)
     steps.push({ key, object: next })
-    if (!certain && objectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
+    if (!certain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
       notes.push(
         `${formatObjectId(id)}: no Service shows a second IP family, so the cluster is assumed to be single-stack`,
       )
@@ -180,7 +180,7 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
       if (configures(step.object)) at.set(step.key, step.object)
       if (step.key === key) break
     }
-    return clusterFacts(at, installNamespace).configuration
+    return buildClusterFacts(at, installNamespace).configuration
   }
   return { objects, steps, changes, errors, notes, configurationAfter }
 }
@@ -195,7 +195,7 @@ function applyService(
   object: JsonObject,
   installNamespace: string,
 ): void {
-  for (const facts of clusterFacts(new Map([[key, object]]), installNamespace).services.values()) {
+  for (const facts of buildClusterFacts(new Map([[key, object]]), installNamespace).services.values()) {
     const current = allocation.facts(facts.key)
     const pool = current?.annotations[poolAnnotation]
     const keeps = current !== undefined && facts.type === "LoadBalancer"
@@ -230,7 +230,7 @@ function createComparer(
     endpoints: EndpointFacts | undefined,
     active: ActiveConfiguration,
     at: SpeakerContext,
-  ) => (facts === undefined ? unannounced : predictAnnouncements(facts, endpoints, active, at))
+  ) => (facts === undefined ? noAnnouncements : predictAnnouncements(facts, endpoints, active, at))
   return (key) => {
     const was = now.services.get(key)
     const written = then.services.get(key)

@@ -3,7 +3,7 @@ import type { BfdSessionReport } from "../../actors/bfd/messages.ts"
 import type { NegotiatedReport, MessageCounts, RoutesReport, SessionReport } from "../../actors/session/messages.ts"
 import type { Family } from "../../protocols/ip.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
-import { table } from "./table.ts"
+import { formatTable } from "./table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
 export interface SessionView {
@@ -16,7 +16,7 @@ export interface SessionView {
 }
 
 /** Returns the BGP sessions of a speaker, sorted by peer name. */
-export const sessionsIn = ({ node, sessions, bfd }: SpeakerStatus): readonly SessionView[] =>
+export const listSessionViews = ({ node, sessions, bfd }: SpeakerStatus): readonly SessionView[] =>
   [...sessions]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map((session) => ({ node, session, bfd: bfd.filter((one) => watches(one, session)) }))
@@ -40,7 +40,7 @@ export function describeSessions(views: readonly SessionView[], nowMs: number): 
   const errors = views.flatMap(({ node, session: { name, state, lastError } }) =>
     lastError === undefined ? [] : [`${name} on ${node}${state === "established" ? " (resolved)" : ""}: ${lastError}`],
   )
-  return [table([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
+  return [formatTable([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
 }
 
 const withPort = ({ address, port }: { readonly address: string; readonly port: number }): string =>
@@ -75,7 +75,7 @@ export function describeSession({ node, session, bfd, routes }: SessionView, now
         ? [["BFD", "disabled"]]
         : bfd.map((one) => ["BFD", bfdText(one, nowMs)])),
   ]
-  lines.push(table(items.map(([label = "", text = ""]) => [`  ${label}`, text])), "")
+  lines.push(formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text])), "")
   if (session.messages !== undefined) lines.push(messagesTable(session.messages))
   if (routes !== undefined) lines.push("", ...describeRoutes(routes))
   return lines.join("\n")
@@ -170,7 +170,7 @@ function messagesTable({ sent, received }: NonNullable<SessionReport["messages"]
     ["ROUTE-REFRESH", "routeRefreshes"],
     ["all", "total"],
   ]
-  return table([
+  return formatTable([
     ["  messages", "sent", "received"],
     ...rows.map(([title, key]) => [`  ${title}`, String(sent[key]), String(received[key])]),
   ])

@@ -1,13 +1,13 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { Check } from "../../diagnosis/summary.ts"
-import { list } from "../../diagnosis/words.ts"
+import { formatList } from "../../diagnosis/words.ts"
 
 /** Checks the speakers' own status reports. Identical problems are merged into one check. A drain is not a failure. */
-export function speakerChecks(statuses: readonly SpeakerStatus[], silent: Iterable<string> = []): readonly Check[] {
+export function checkSpeakers(statuses: readonly SpeakerStatus[], silent: Iterable<string> = []): readonly Check[] {
   const problems = statuses.flatMap((status) => problemsOf(status).map((text) => ({ node: status.node, text })))
   return [
     ...[...Map.groupBy(problems, ({ text }) => text)].map(
-      ([text, all]): Check => ({ result: "failed", message: `${list(all.map(({ node }) => node))}: ${text}` }),
+      ([text, all]): Check => ({ result: "failed", message: `${formatList(all.map(({ node }) => node))}: ${text}` }),
     ),
     ...statuses.map(
       ({ node, synced }): Check =>
@@ -20,7 +20,7 @@ export function speakerChecks(statuses: readonly SpeakerStatus[], silent: Iterab
 }
 
 /** Lists the other speakers that are suspect or dead in this speaker's gossip view. */
-export const lostMembersOf = ({ gossip }: SpeakerStatus): readonly string[] =>
+export const listLostMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string"
     ? []
     : gossip.members.flatMap(({ name, state }) => (state === "alive" || state === "left" ? [] : name))
@@ -30,7 +30,7 @@ const stateName = (state: string): string => state.replace(/(?:^|-)(.)/g, (_, le
 
 function problemsOf(status: SpeakerStatus): readonly string[] {
   const { connection, configuration, missingToJoin, ineligibleReason, sessions, bfd, witness, problem } = status
-  const lost = lostMembersOf(status)
+  const lost = listLostMembers(status)
   return [
     connection?.connected === false && `The API server is unreachable (${connection.reason})`,
     ...configuration.errors.map((text) => `The configuration is invalid (${text})`),
@@ -38,7 +38,7 @@ function problemsOf(status: SpeakerStatus): readonly string[] {
       "The node announces nothing because it has the condition NetworkUnavailable",
     ineligibleReason === "out-of-service" && "The node announces nothing because it has the taint out-of-service",
     missingToJoin !== undefined && `The speaker has not joined gossip yet. It is waiting for ${missingToJoin}`,
-    lost.length > 0 && `Gossip does not reach ${list(lost)}`,
+    lost.length > 0 && `Gossip does not reach ${formatList(lost)}`,
     problem !== undefined && `FRR has not applied the configuration (${problem})`,
     ...sessions.map(
       ({ name, state, lastError }) =>

@@ -1,11 +1,11 @@
 import { diagnose } from "../../diagnosis/judge.ts"
 import type { Check } from "../../diagnosis/summary.ts"
 import { describeGossipCuts } from "../../diagnosis/warnings.ts"
-import { plural } from "../../diagnosis/words.ts"
+import { pluralize } from "../../diagnosis/words.ts"
 import type { GatheredCluster } from "../diagnose/gather.ts"
 import { buildDiagnosisIndex } from "../diagnose/diagnosis-index.ts"
-import { failureLines } from "../diagnose/text.ts"
-import { speakerChecks } from "./checks.ts"
+import { formatFailureLines } from "../diagnose/text.ts"
+import { checkSpeakers } from "./checks.ts"
 
 const controllerChecks = {
   runs: { result: "passed", message: "a controller is running" },
@@ -14,7 +14,7 @@ const controllerChecks = {
 } as const
 
 /** Checks the state of the Services, the configuration, the controller and the speakers. `scope` names them for the summary. */
-export function clusterChecks(gathered: GatheredCluster): {
+export function checkCluster(gathered: GatheredCluster): {
   readonly scope: string
   readonly checks: readonly Check[]
 } {
@@ -26,7 +26,7 @@ export function clusterChecks(gathered: GatheredCluster): {
     .filter(({ state }) => state !== "unmanaged")
   const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.errors.length > 0)
   const failures = [
-    ...failureLines(diagnoses),
+    ...formatFailureLines(diagnoses),
     ...(isReportedBySpeakers
       ? []
       : configurationErrors.map((ineligibleReason) => `the configuration is invalid (${ineligibleReason})`)),
@@ -34,11 +34,11 @@ export function clusterChecks(gathered: GatheredCluster): {
     ...missing,
   ]
   return {
-    scope: `${plural(diagnoses.length, "Service")}, ${plural(statuses.length, "speaker")}, the controller and the configuration`,
+    scope: `${pluralize(diagnoses.length, "Service")}, ${pluralize(statuses.length, "speaker")}, the controller and the configuration`,
     checks: [
       ...failures.map((message): Check => ({ result: "failed", message })),
       controllerChecks[controller],
-      ...speakerChecks(statuses, unreachable === undefined ? silent.values() : [unreachable]),
+      ...checkSpeakers(statuses, unreachable === undefined ? silent.values() : [unreachable]),
     ],
   }
 }

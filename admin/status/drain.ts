@@ -1,6 +1,6 @@
 import type { DrainedService, DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import { table } from "./table.ts"
+import { formatTable } from "./table.ts"
 
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
 export function describeDrain({ node, ineligibleReason, services, routes, done }: DrainStatus): string {
@@ -10,7 +10,7 @@ export function describeDrain({ node, ineligibleReason, services, routes, done }
   const left = Object.entries(routes).map(
     ([peer, count]) => `  peer ${peer} still has ${count} prefixes from this node`,
   )
-  return [`${node} ${state}: ${reason}`, ...(rows.length === 0 ? [] : [table(rows)]), ...left].join("\n")
+  return [`${node} ${state}: ${reason}`, ...(rows.length === 0 ? [] : [formatTable(rows)]), ...left].join("\n")
 }
 
 function describe({ state, to, isOnlyCandidate }: DrainedService): string {

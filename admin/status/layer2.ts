@@ -2,8 +2,8 @@ import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { PoliciesStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { candidatesOf } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { table } from "./table.ts"
+import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { formatTable } from "./table.ts"
 
 /** The layer 2 state of one Service, merged from all speakers. */
 interface Answering {
@@ -29,7 +29,7 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
     ips.map((ip) => [service, ip, nodes.join(", ") || "<none>", interfaces, next.slice(0, 2).join(", ") || "-"]),
   )
   const silent = all.flatMap(({ service, reasons }) => reasons.map((reason) => `${service}: ${reason}`))
-  return [table([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")
+  return [formatTable([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")
 }
 
 function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
@@ -40,7 +40,7 @@ function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
       const leaders = views.flatMap((view) => view.service.layer2.leader ?? [])
       const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
       const { interfaces } = announcing[0]?.service.layer2 ?? {}
-      const order = views.map((view) => candidatesOf(view.service.verdict)).find((one) => one.length > 0) ?? []
+      const order = views.map((view) => listCandidates(view.service.verdict)).find((one) => one.length > 0) ?? []
       return {
         service,
         ips: views[0]?.service.ips ?? [],
@@ -77,7 +77,7 @@ export function describeSpeaker(status: SpeakerStatus): string {
     ["BGP", `${counts.bgp} Services announced, ${up} of ${sessions.length} sessions established`],
     ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`],
   ]
-  return `${node}\n${table(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
+  return `${node}\n${formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
 }
 
 function heartbeatRows(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {

@@ -14,7 +14,7 @@ export interface SpeakerStatuses {
 const batchSize = 16
 
 /** Reads the status of each speaker. The answers are in the order of `speakers`. */
-export async function readStatuses(
+export async function readSpeakerStatuses(
   speakers: readonly Daemon[],
   queryFor?: (daemon: Daemon) => StatusQuery | undefined,
 ): Promise<SpeakerStatuses> {

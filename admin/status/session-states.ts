@@ -1,6 +1,6 @@
-import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
-import { table } from "./table.ts"
+import { formatTable } from "./table.ts"
 
 /** The status of a BGPSessionState. */
 interface SessionStateFields {
@@ -14,9 +14,9 @@ interface SessionStateFields {
 }
 
 /** Reads the status of a BGPSessionState object. Missing fields are empty. */
-export function sessionStateIn(object: JsonObject): SessionStateFields {
-  const status = objectAt(object, "status")
-  const text = (field: keyof SessionStateFields): string => textOf(status[field])
+export function parseSessionState(object: JsonObject): SessionStateFields {
+  const status = getObjectAt(object, "status")
+  const text = (field: keyof SessionStateFields): string => asString(status[field])
   return {
     node: text("node"),
     peerName: text("peerName"),
@@ -36,11 +36,11 @@ export function describeSessionStates(states: readonly SessionStateFields[], now
     return [node, peerName, peer, bgpStatus, Number.isNaN(sinceMs) ? "-" : formatElapsed(nowMs - sinceMs), bfdStatus]
   })
   const errors = sorted.flatMap(({ node, peerName, bgpStatus, lastError }) =>
-    lastError === "" ? [] : [`${peerName} on ${node}${isUp(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],
+    lastError === "" ? [] : [`${peerName} on ${node}${isSessionUp(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],
   )
   const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "BFD"]
-  return [table([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
+  return [formatTable([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
 }
 
 /** Returns true if the `bgpStatus` of a BGPSessionState is Established. */
-export const isUp = (bgpStatus: string): boolean => bgpStatus === "Established"
+export const isSessionUp = (bgpStatus: string): boolean => bgpStatus === "Established"

@@ -1,18 +1,18 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import { singleLine } from "../../common/plain-text.ts"
+import { toSingleLine } from "../../common/plain-text.ts"
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import type { Summary } from "../../diagnosis/summary.ts"
-import { plural, sentence } from "../../diagnosis/words.ts"
-import { table } from "./table.ts"
+import type { CheckSummary } from "../../diagnosis/summary.ts"
+import { pluralize, toSentence } from "../../diagnosis/words.ts"
+import { formatTable } from "./table.ts"
 
 /** Formats the verdict of `troupe status`. `scope` names what was checked. */
-export function describeSummary({ state, failed, unknown }: Summary, scope: string): string {
+export function describeSummary({ state, failed, unknown }: CheckSummary, scope: string): string {
   if (state === "works")
     return `No problems found in ${scope}.\nTraffic was not tested. To test it, run: troupe diagnose`
   const section = (title: string, messages: readonly string[]) =>
-    messages.length === 0 ? [] : [title, ...messages.map((message) => `  ${sentence(singleLine(message))}`)]
+    messages.length === 0 ? [] : [title, ...messages.map((message) => `  ${toSentence(toSingleLine(message))}`)]
   return [
-    ...section(`${plural(failed.length, "problem")} found:`, failed),
+    ...section(`${pluralize(failed.length, "problem")} found:`, failed),
     ...section("Could not be checked:", unknown),
   ].join("\n")
 }
@@ -37,7 +37,8 @@ export function describeSpeakers(statuses: readonly SpeakerStatus[]): string {
   const notes = statuses.flatMap(({ node, ineligibleReason }) =>
     ineligibleReason === undefined ? [] : `${node} announces nothing: ${describeIneligibleReason(ineligibleReason)}`,
   )
-  return [table([["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"], ...rows]), ...notes].join(
-    "\n",
-  )
+  return [
+    formatTable([["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"], ...rows]),
+    ...notes,
+  ].join("\n")
 }

@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Schema } from "../definition.ts"
-import { equal, isObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
+import type { OpenApiSchema } from "../definition.ts"
+import { isJsonEqual, isObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
 import { ApiError } from "../status.ts"
-import { appliedSet, compareFields } from "./compare.ts"
+import { computeAppliedFields, compareFields } from "./compare.ts"
 import { mergeApplied, removeFields } from "./merge.ts"
 import { FieldSet } from "./set.ts"
 
@@ -25,7 +25,7 @@ export interface FieldWrite {
   readonly subresource: string
   /** The time of the write in RFC 3339 format, in whole seconds. */
   readonly time: string
-  readonly schema: Schema | undefined
+  readonly schema: OpenApiSchema | undefined
   /** Top-level fields this endpoint does not write, e.g. `status` on the main resource. */
   readonly ignored: readonly string[]
 }
@@ -84,7 +84,7 @@ export function serverSideApply(live: KubeObject, applied: KubeObject, write: Fi
   const managers = decode(live.metadata.managedFields)
   const key = keyOf(write.manager, "Apply", write)
   const before = managers.get(key)
-  const fields = ownable(appliedSet(write.schema, stripped(applied)), write)
+  const fields = ownable(computeAppliedFields(write.schema, stripped(applied)), write)
   const mine: Manager = {
     name: write.manager,
     operation: "Apply",
@@ -111,7 +111,7 @@ export function serverSideApply(live: KubeObject, applied: KubeObject, write: Fi
   for (const [other, manager] of managers) {
     if (other !== key) manager.fields = manager.fields.difference(clashes.get(manager)).difference(changes.removed)
   }
-  if (!equal(base, merged)) mine.time = write.time
+  if (!isJsonEqual(base, merged)) mine.time = write.time
   const result = (isObject(merged) ? merged : {}) as KubeObject
   return {
     ...result,

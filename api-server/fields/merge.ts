@@ -1,54 +1,54 @@
-import type { Schema } from "../definition.ts"
-import { copy, get, isObject, type JsonObject, set } from "../object.ts"
-import { fieldSchema, itemStep, shapeOf, valueStep } from "../schema/shape.ts"
+import type { OpenApiSchema } from "../definition.ts"
+import { cloneJson, getField, isObject, type JsonObject, setField } from "../object.ts"
+import { getFieldSchema, toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
 import type { FieldSet } from "./set.ts"
 
 /** Merges the applied configuration into the live value. Maps and keyed lists are merged, and other values are replaced. */
-export function mergeApplied(schema: Schema | undefined, live: unknown, applied: unknown): unknown {
-  if (live === undefined || live === null) return copy(applied)
-  const shape = shapeOf(schema, applied)
-  if (shape === "atomic" || shape !== shapeOf(schema, live)) return copy(applied)
+export function mergeApplied(schema: OpenApiSchema | undefined, live: unknown, applied: unknown): unknown {
+  if (live === undefined || live === null) return cloneJson(applied)
+  const shape = getMergeShape(schema, applied)
+  if (shape === "atomic" || shape !== getMergeShape(schema, live)) return cloneJson(applied)
   if (shape === "map" && isObject(live) && isObject(applied)) {
-    const result: JsonObject = copy(live)
+    const result: JsonObject = cloneJson(live)
     for (const [key, value] of Object.entries(applied)) {
-      set(result, key, mergeApplied(fieldSchema(schema, key), get(live, key), value))
+      setField(result, key, mergeApplied(getFieldSchema(schema, key), getField(live, key), value))
     }
     return result
   }
-  if (!Array.isArray(live) || !Array.isArray(applied)) return copy(applied)
-  const step = (item: unknown) => (isObject(item) ? itemStep(schema, item) : valueStep(item))
+  if (!Array.isArray(live) || !Array.isArray(applied)) return cloneJson(applied)
+  const step = (item: unknown) => (isObject(item) ? toItemPathElement(schema, item) : toValuePathElement(item))
   const mine = new Map(applied.map((item: unknown) => [step(item), item]))
   const kept = live.map((item: unknown) => {
     const wanted = mine.get(step(item))
     mine.delete(step(item))
-    return wanted === undefined ? copy(item) : mergeApplied(schema?.items, item, wanted)
+    return wanted === undefined ? cloneJson(item) : mergeApplied(schema?.items, item, wanted)
   })
-  return [...kept, ...[...mine.values()].map(copy)]
+  return [...kept, ...[...mine.values()].map(cloneJson)]
 }
 
 /** Removes the fields in `gone`, which a manager no longer applies, unless they contain a field in `kept`. */
 export function removeFields(
-  schema: Schema | undefined,
+  schema: OpenApiSchema | undefined,
   value: unknown,
   gone: FieldSet,
   kept: FieldSet | undefined,
 ): unknown {
-  const shape = shapeOf(schema, value)
+  const shape = getMergeShape(schema, value)
   if (shape === "map" && isObject(value)) {
     const result: JsonObject = {}
     for (const [key, item] of Object.entries(value)) {
       const left = remaining(
-        fieldSchema(schema, key),
+        getFieldSchema(schema, key),
         item,
         gone.children.get(`f:${key}`),
         kept?.children.get(`f:${key}`),
       )
-      if (left !== undefined) set(result, key, left)
+      if (left !== undefined) setField(result, key, left)
     }
     return result
   }
   if (!Array.isArray(value) || shape === "atomic") return value
-  const step = (item: unknown) => (isObject(item) ? itemStep(schema, item) : valueStep(item))
+  const step = (item: unknown) => (isObject(item) ? toItemPathElement(schema, item) : toValuePathElement(item))
   return value
     .map((item: unknown) =>
       remaining(schema?.items, item, gone.children.get(step(item)), kept?.children.get(step(item))),
@@ -57,7 +57,7 @@ export function removeFields(
 }
 
 function remaining(
-  schema: Schema | undefined,
+  schema: OpenApiSchema | undefined,
   value: unknown,
   gone: FieldSet | undefined,
   kept: FieldSet | undefined,

@@ -1,6 +1,6 @@
-import { type Family, familyOf, type Ip, ipFromNumber, ipToNumber, parseIp } from "../../protocols/ip.ts"
-import { bitsOf, parsePrefix, prefixContains, type Prefix } from "../../protocols/prefix.ts"
-import { at, type KubeObject, listAt, textAt } from "../object.ts"
+import { type Family, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "../../protocols/ip.ts"
+import { getAddressBits, parsePrefix, prefixContains, type Prefix } from "../../protocols/prefix.ts"
+import { getAtPath, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 
 /** Allocates cluster IPs and node ports. It derives their use from store events, so they cannot leak. */
 export class ServiceAllocator {
@@ -69,14 +69,14 @@ export class ServiceAllocator {
     const network = this.#networks.find((candidate) => candidate.family === wanted)
     if (network === undefined) return undefined
     const first = ipToNumber(network.address)
-    const bits = bitsOf(wanted) - network.length
+    const bits = getAddressBits(wanted) - network.length
     const size = Number(1n << BigInt(Math.min(bits, 20)))
     // Skip the network address and the address of the `kubernetes` Service.
     const start = this.#advance()
     for (let i = 0; i < size; i++) {
       const offset = 2 + ((start + i) % Math.max(1, size - 3))
       const ip: Ip = ipFromNumber(first + BigInt(offset), wanted)
-      if (familyOf(ip) === wanted && !this.#addresses.has(ip)) return ip
+      if (getIpFamily(ip) === wanted && !this.#addresses.has(ip)) return ip
     }
     return undefined
   }
@@ -98,14 +98,14 @@ export class ServiceAllocator {
   }
 
   #count(service: KubeObject, by: 1 | -1): void {
-    for (const address of listAt(service, "spec", "clusterIPs")) {
+    for (const address of getArrayAt(service, "spec", "clusterIPs")) {
       if (typeof address === "string" && address !== "None") bump(this.#addresses, parseIp(address) ?? address, by)
     }
-    for (const port of listAt(service, "spec", "ports")) {
-      const number = at(port, "nodePort")
-      if (typeof number === "number") bump(this.#nodePorts, `${textAt(port, "protocol")}/${number}`, by)
+    for (const port of getArrayAt(service, "spec", "ports")) {
+      const number = getAtPath(port, "nodePort")
+      if (typeof number === "number") bump(this.#nodePorts, `${getStringAt(port, "protocol")}/${number}`, by)
     }
-    const health = at(service, "spec", "healthCheckNodePort")
+    const health = getAtPath(service, "spec", "healthCheckNodePort")
     if (typeof health === "number") bump(this.#nodePorts, `TCP/${health}`, by)
   }
 }

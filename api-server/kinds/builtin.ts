@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Schema } from "../definition.ts"
+import type { OpenApiSchema } from "../definition.ts"
 import type { JsonObject } from "../object.ts"
 import type { ServiceAllocator } from "./allocator.ts"
 import * as columns from "./columns.ts"
@@ -8,7 +8,7 @@ import type { TableColumn, ServedKind, KindRules } from "./kind.ts"
 import * as rules from "./rules.ts"
 import * as workloads from "./workload-columns.ts"
 import * as schemas from "./schemas.ts"
-import { serviceRules } from "./service.ts"
+import { createServiceRules } from "./service.ts"
 
 const allVerbs = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 
@@ -18,7 +18,7 @@ interface Details {
   readonly categories?: string
   readonly subresources?: string
   readonly verbs?: readonly string[]
-  readonly schema?: Schema
+  readonly schema?: OpenApiSchema
   readonly empty?: JsonObject
   readonly columns?: readonly TableColumn[]
   readonly rules?: KindRules
@@ -49,7 +49,7 @@ function rowsOf(group: string, version: string, namespaced: boolean): Row {
       custom: false,
       schema: details.schema,
       empty: details.empty ?? {},
-      columns: details.columns ?? columns.plain,
+      columns: details.columns ?? columns.defaultColumns,
       rules: details.rules ?? {},
     })
 }
@@ -60,16 +60,16 @@ const create: Details = { verbs: ["create"] }
 const extensions: Details = { categories: "api-extensions" }
 
 /** Returns all built-in resources in discovery order. Kinds without rules are stored unchanged. */
-export function builtinKinds(allocator: ServiceAllocator): ServedKind[] {
+export function createBuiltinKinds(allocator: ServiceAllocator): ServedKind[] {
   return [
     ...core(allocator),
     rowsOf("apiregistration.k8s.io", "v1", false)("APIService", "apiservices", { ...status, ...extensions }),
     ...workloadKinds(),
     rowsOf("events.k8s.io", "v1", true)("Event", "events", {
       short: "ev",
-      schema: schemas.eventOfEvents,
+      schema: schemas.eventsGroupEventSchema,
       rules: eventsGroupRules,
-      columns: columns.event,
+      columns: columns.eventColumns,
       storageKey: "/events",
     }),
     ...reviews(),
@@ -91,31 +91,40 @@ function core(allocator: ServiceAllocator): ServedKind[] {
     }),
     row("ConfigMap", "configmaps", {
       short: "cm",
-      schema: schemas.configMap,
+      schema: schemas.configMapSchema,
       rules: rules.configMapRules,
-      columns: columns.configMap,
+      columns: columns.configMapColumns,
     }),
     {
-      ...row("Endpoints", "endpoints", { short: "ep", columns: columns.endpoints, rules: { createOnUpdate: true } }),
+      ...row("Endpoints", "endpoints", {
+        short: "ep",
+        columns: columns.endpointsColumns,
+        rules: { createOnUpdate: true },
+      }),
       deprecationWarning: "v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice",
     },
-    row("Event", "events", { short: "ev", schema: schemas.event, rules: eventRules, columns: columns.event }),
+    row("Event", "events", {
+      short: "ev",
+      schema: schemas.coreEventSchema,
+      rules: eventRules,
+      columns: columns.eventColumns,
+    }),
     row("LimitRange", "limitranges", { short: "limits" }),
     cluster("Namespace", "namespaces", {
       short: "ns",
       subresources: "finalize status",
       verbs: allVerbs.filter((verb) => verb !== "deletecollection"),
-      schema: schemas.namespace,
+      schema: schemas.namespaceSchema,
       rules: rules.namespaceRules,
-      columns: columns.namespace,
+      columns: columns.namespaceColumns,
       empty: emptyHalves,
     }),
     cluster("Node", "nodes", {
       short: "no",
       subresources: "proxy status",
-      schema: schemas.node,
+      schema: schemas.nodeSchema,
       rules: rules.nodeRules,
-      columns: columns.node,
+      columns: columns.nodeColumns,
       empty: { spec: {}, status: rules.emptyNodeStatus },
     }),
     row("PersistentVolumeClaim", "persistentvolumeclaims", { ...status, short: "pvc" }),
@@ -125,7 +134,7 @@ function core(allocator: ServiceAllocator): ServedKind[] {
       categories: "all",
       subresources: "attach binding ephemeralcontainers eviction exec log portforward proxy resize status",
       rules: rules.podRules,
-      columns: columns.pod,
+      columns: columns.podColumns,
       empty: emptyHalves,
     }),
     row("PodTemplate", "podtemplates"),
@@ -134,24 +143,28 @@ function core(allocator: ServiceAllocator): ServedKind[] {
       short: "rc",
       categories: "all",
       subresources: "scale status",
-      columns: workloads.replicaSet,
+      columns: workloads.replicaSetColumns,
     }),
     row("ResourceQuota", "resourcequotas", { ...status, short: "quota" }),
-    row("Secret", "secrets", { schema: schemas.secret, rules: rules.secretRules, columns: columns.secret }),
+    row("Secret", "secrets", {
+      schema: schemas.secretSchema,
+      rules: rules.secretRules,
+      columns: columns.secretColumns,
+    }),
     row("ServiceAccount", "serviceaccounts", {
       short: "sa",
       subresources: "token",
-      schema: schemas.serviceAccount,
+      schema: schemas.serviceAccountSchema,
       rules: rules.serviceAccountRules,
-      columns: columns.serviceAccount,
+      columns: columns.serviceAccountColumns,
     }),
     row("Service", "services", {
       short: "svc",
       categories: "all",
       subresources: "proxy status",
-      schema: schemas.service,
-      rules: serviceRules(allocator),
-      columns: columns.service,
+      schema: schemas.serviceSchema,
+      rules: createServiceRules(allocator),
+      columns: columns.serviceColumns,
       empty: { spec: {}, status: { loadBalancer: {} } },
     }),
   ]
@@ -164,20 +177,20 @@ function workloadKinds(): ServedKind[] {
   const autoscaler: Details = {
     ...all,
     short: "hpa",
-    columns: workloads.autoscaler,
+    columns: workloads.autoscalerColumns,
     storageKey: "autoscaling/horizontalpodautoscalers",
   }
   const batch = rowsOf("batch", "v1", true)
   return [
     apps("ControllerRevision", "controllerrevisions"),
-    apps("DaemonSet", "daemonsets", { ...all, short: "ds", columns: workloads.daemonSet }),
-    apps("Deployment", "deployments", { ...scaled, short: "deploy", columns: workloads.deployment }),
-    apps("ReplicaSet", "replicasets", { ...scaled, short: "rs", columns: workloads.replicaSet }),
-    apps("StatefulSet", "statefulsets", { ...scaled, short: "sts", columns: workloads.statefulSet }),
+    apps("DaemonSet", "daemonsets", { ...all, short: "ds", columns: workloads.daemonSetColumns }),
+    apps("Deployment", "deployments", { ...scaled, short: "deploy", columns: workloads.deploymentColumns }),
+    apps("ReplicaSet", "replicasets", { ...scaled, short: "rs", columns: workloads.replicaSetColumns }),
+    apps("StatefulSet", "statefulsets", { ...scaled, short: "sts", columns: workloads.statefulSetColumns }),
     rowsOf("autoscaling", "v2", true)("HorizontalPodAutoscaler", "horizontalpodautoscalers", autoscaler),
     rowsOf("autoscaling", "v1", true)("HorizontalPodAutoscaler", "horizontalpodautoscalers", autoscaler),
-    batch("CronJob", "cronjobs", { ...all, short: "cj", columns: workloads.cronJob }),
-    batch("Job", "jobs", { ...all, columns: workloads.job }),
+    batch("CronJob", "cronjobs", { ...all, short: "cj", columns: workloads.cronJobColumns }),
+    batch("Job", "jobs", { ...all, columns: workloads.jobColumns }),
   ]
 }
 
@@ -204,15 +217,15 @@ function network(): ServedKind[] {
     row("NetworkPolicy", "networkpolicies", { short: "netpol" }),
     cluster("ServiceCIDR", "servicecidrs", status),
     rowsOf("coordination.k8s.io", "v1", true)("Lease", "leases", {
-      schema: schemas.lease,
+      schema: schemas.leaseSchema,
       rules: rules.leaseRules,
-      columns: columns.lease,
+      columns: columns.leaseColumns,
       empty: { spec: {} },
     }),
     rowsOf("discovery.k8s.io", "v1", true)("EndpointSlice", "endpointslices", {
-      schema: schemas.endpointSlice,
+      schema: schemas.endpointSliceSchema,
       rules: rules.endpointSliceRules,
-      columns: columns.endpointSlice,
+      columns: columns.endpointSliceColumns,
     }),
   ]
 }
@@ -239,7 +252,7 @@ function policy(): ServedKind[] {
       ...extensions,
       short: "crd crds",
       rules: rules.definitionRules,
-      columns: columns.definition,
+      columns: columns.definitionColumns,
     }),
     rowsOf("certificates.k8s.io", "v1", false)("CertificateSigningRequest", "certificatesigningrequests", {
       ...status,

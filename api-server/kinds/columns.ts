@@ -1,11 +1,11 @@
-import { ageOf } from "../duration.ts"
-import { display, at, isObject, type KubeObject, listAt, textAt } from "../object.ts"
+import { formatAge } from "../duration.ts"
+import { formatValue, getAtPath, isObject, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 import type { TableColumn } from "./kind.ts"
 
 // The columns of `kubectl get` for each kind, as kube-apiserver fills them.
 
-export type Cell = TableColumn["cell"]
-export const column = (name: string, cell: Cell, type = "string", priority = 0): TableColumn => ({
+export type CellRenderer = TableColumn["cell"]
+export const defineColumn = (name: string, cell: CellRenderer, type = "string", priority = 0): TableColumn => ({
   name,
   type,
   format: "",
@@ -13,13 +13,14 @@ export const column = (name: string, cell: Cell, type = "string", priority = 0):
   description: `${name} of the object.`,
   cell,
 })
-export const wide = (name: string, cell: Cell, type = "string"): TableColumn => column(name, cell, type, 1)
+export const defineWideColumn = (name: string, cell: CellRenderer, type = "string"): TableColumn =>
+  defineColumn(name, cell, type, 1)
 export const orNone = (text: string): string => (text === "" ? "<none>" : text)
 const orUnknown = (text: string): string => (text === "" ? "<unknown>" : text)
 const field =
-  (...path: readonly (string | number)[]): Cell =>
+  (...path: readonly (string | number)[]): CellRenderer =>
   (object) =>
-    textAt(object, ...path)
+    getStringAt(object, ...path)
 
 export const nameColumn: TableColumn = {
   name: "Name",
@@ -29,26 +30,28 @@ export const nameColumn: TableColumn = {
   description: "Name of the object, unique within its namespace.",
   cell: (object) => object.metadata.name ?? "",
 }
-export const ageColumn = column("Age", (object, nowMs) => ageOf(object.metadata.creationTimestamp, nowMs))
+export const ageColumn = defineColumn("Age", (object, nowMs) => formatAge(object.metadata.creationTimestamp, nowMs))
 
-export const plain: readonly TableColumn[] = [nameColumn, ageColumn]
+export const defaultColumns: readonly TableColumn[] = [nameColumn, ageColumn]
 
-export function labelText(labels: unknown): string {
+export function formatLabels(labels: unknown): string {
   if (!isObject(labels)) return "<none>"
   const parts = Object.keys(labels)
     .sort()
-    .map((key) => `${key}=${display(labels[key])}`)
+    .map((key) => `${key}=${formatValue(labels[key])}`)
   return orNone(parts.join(","))
 }
 
 function externalAddresses(object: KubeObject): string {
-  const external = listAt(object, "spec", "externalIPs").map(display)
-  switch (textAt(object, "spec", "type")) {
+  const external = getArrayAt(object, "spec", "externalIPs").map(formatValue)
+  switch (getStringAt(object, "spec", "type")) {
     case "ExternalName":
-      return textAt(object, "spec", "externalName")
+      return getStringAt(object, "spec", "externalName")
     case "LoadBalancer": {
-      const ingress = listAt(object, "status", "loadBalancer", "ingress")
-      const addresses = ingress.map((entry) => textAt(entry, "ip") || textAt(entry, "hostname")).filter(Boolean)
+      const ingress = getArrayAt(object, "status", "loadBalancer", "ingress")
+      const addresses = ingress
+        .map((entry) => getStringAt(entry, "ip") || getStringAt(entry, "hostname"))
+        .filter(Boolean)
       const all = [...addresses, ...external]
       return all.length === 0 ? "<pending>" : all.join(",")
     }
@@ -58,28 +61,30 @@ function externalAddresses(object: KubeObject): string {
 }
 
 function servicePorts(object: KubeObject): string {
-  const ports = listAt(object, "spec", "ports").map((port) => {
-    const node = at(port, "nodePort")
+  const ports = getArrayAt(object, "spec", "ports").map((port) => {
+    const node = getAtPath(port, "nodePort")
     const outside = typeof node === "number" && node > 0 ? `:${node}` : ""
-    return `${display(at(port, "port"))}${outside}/${textAt(port, "protocol")}`
+    return `${formatValue(getAtPath(port, "port"))}${outside}/${getStringAt(port, "protocol")}`
   })
   return orNone(ports.join(","))
 }
 
-export const service: readonly TableColumn[] = [
+export const serviceColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Type", field("spec", "type")),
-  column("Cluster-IP", (object) => orNone(textAt(object, "spec", "clusterIP"))),
-  column("External-IP", externalAddresses),
-  column("Port(s)", servicePorts),
+  defineColumn("Type", field("spec", "type")),
+  defineColumn("Cluster-IP", (object) => orNone(getStringAt(object, "spec", "clusterIP"))),
+  defineColumn("External-IP", externalAddresses),
+  defineColumn("Port(s)", servicePorts),
   ageColumn,
-  wide("Selector", (object) => labelText(at(object, "spec", "selector"))),
+  defineWideColumn("Selector", (object) => formatLabels(getAtPath(object, "spec", "selector"))),
 ]
 
 function nodeStatus(object: KubeObject): string {
-  const ready = listAt(object, "status", "conditions").find((condition) => textAt(condition, "type") === "Ready")
-  const status = ready === undefined ? "Unknown" : textAt(ready, "status") === "True" ? "Ready" : "NotReady"
-  return at(object, "spec", "unschedulable") === true ? `${status},SchedulingDisabled` : status
+  const ready = getArrayAt(object, "status", "conditions").find(
+    (condition) => getStringAt(condition, "type") === "Ready",
+  )
+  const status = ready === undefined ? "Unknown" : getStringAt(ready, "status") === "True" ? "Ready" : "NotReady"
+  return getAtPath(object, "spec", "unschedulable") === true ? `${status},SchedulingDisabled` : status
 }
 
 function nodeRoles(object: KubeObject): string {
@@ -92,30 +97,30 @@ function nodeRoles(object: KubeObject): string {
 }
 
 const nodeAddress =
-  (type: string): Cell =>
+  (type: string): CellRenderer =>
   (object) =>
     orNone(
-      textAt(
-        listAt(object, "status", "addresses").find((entry) => textAt(entry, "type") === type),
+      getStringAt(
+        getArrayAt(object, "status", "addresses").find((entry) => getStringAt(entry, "type") === type),
         "address",
       ),
     )
 const nodeInfo =
-  (name: string): Cell =>
+  (name: string): CellRenderer =>
   (object) =>
-    orUnknown(textAt(object, "status", "nodeInfo", name))
+    orUnknown(getStringAt(object, "status", "nodeInfo", name))
 
-export const node: readonly TableColumn[] = [
+export const nodeColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Status", nodeStatus),
-  column("Roles", nodeRoles),
+  defineColumn("Status", nodeStatus),
+  defineColumn("Roles", nodeRoles),
   ageColumn,
-  column("Version", field("status", "nodeInfo", "kubeletVersion")),
-  wide("Internal-IP", nodeAddress("InternalIP")),
-  wide("External-IP", nodeAddress("ExternalIP")),
-  wide("OS-Image", nodeInfo("osImage")),
-  wide("Kernel-Version", nodeInfo("kernelVersion")),
-  wide("Container-Runtime", nodeInfo("containerRuntimeVersion")),
+  defineColumn("Version", field("status", "nodeInfo", "kubeletVersion")),
+  defineWideColumn("Internal-IP", nodeAddress("InternalIP")),
+  defineWideColumn("External-IP", nodeAddress("ExternalIP")),
+  defineWideColumn("OS-Image", nodeInfo("osImage")),
+  defineWideColumn("Kernel-Version", nodeInfo("kernelVersion")),
+  defineWideColumn("Container-Runtime", nodeInfo("containerRuntimeVersion")),
 ]
 
 function shortened(items: readonly string[]): string {
@@ -123,25 +128,29 @@ function shortened(items: readonly string[]): string {
   return items.length > 3 ? `${items.slice(0, 3).join(",")} + ${items.length - 3} more...` : items.join(",")
 }
 
-export const endpointSlice: readonly TableColumn[] = [
+export const endpointSliceColumns: readonly TableColumn[] = [
   nameColumn,
-  column("AddressType", field("addressType")),
-  column("Ports", (object) => {
-    const ports = listAt(object, "ports").map((port) => display(at(port, "port") ?? "*"))
+  defineColumn("AddressType", field("addressType")),
+  defineColumn("Ports", (object) => {
+    const ports = getArrayAt(object, "ports").map((port) => formatValue(getAtPath(port, "port") ?? "*"))
     return shortened(ports)
   }),
-  column("Endpoints", (object) =>
-    shortened(listAt(object, "endpoints").flatMap((endpoint) => listAt(endpoint, "addresses").map(display))),
+  defineColumn("Endpoints", (object) =>
+    shortened(
+      getArrayAt(object, "endpoints").flatMap((endpoint) => getArrayAt(endpoint, "addresses").map(formatValue)),
+    ),
   ),
   ageColumn,
 ]
 
-export const endpoints: readonly TableColumn[] = [
+export const endpointsColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Endpoints", (object) => {
-    const all = listAt(object, "subsets").flatMap((subset) =>
-      listAt(subset, "addresses").flatMap((address) =>
-        listAt(subset, "ports").map((port) => `${textAt(address, "ip")}:${display(at(port, "port"))}`),
+  defineColumn("Endpoints", (object) => {
+    const all = getArrayAt(object, "subsets").flatMap((subset) =>
+      getArrayAt(subset, "addresses").flatMap((address) =>
+        getArrayAt(subset, "ports").map(
+          (port) => `${getStringAt(address, "ip")}:${formatValue(getAtPath(port, "port"))}`,
+        ),
       ),
     )
     return all.length === 0 ? "<none>" : shortened(all)
@@ -150,87 +159,100 @@ export const endpoints: readonly TableColumn[] = [
 ]
 
 function podReady(object: KubeObject): string {
-  const states = listAt(object, "status", "containerStatuses")
-  const ready = states.filter((state) => at(state, "ready") === true).length
-  return `${ready}/${listAt(object, "spec", "containers").length}`
+  const states = getArrayAt(object, "status", "containerStatuses")
+  const ready = states.filter((state) => getAtPath(state, "ready") === true).length
+  return `${ready}/${getArrayAt(object, "spec", "containers").length}`
 }
 
 function podStatus(object: KubeObject): string {
   if (object.metadata.deletionTimestamp !== undefined) return "Terminating"
-  return textAt(object, "status", "reason") || textAt(object, "status", "phase")
+  return getStringAt(object, "status", "reason") || getStringAt(object, "status", "phase")
 }
 
-export const pod: readonly TableColumn[] = [
+export const podColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Ready", podReady),
-  column("Status", podStatus),
-  column("Restarts", (object) =>
-    display(
-      listAt(object, "status", "containerStatuses").reduce<number>(
-        (sum, state) => sum + Number(at(state, "restartCount") ?? 0),
+  defineColumn("Ready", podReady),
+  defineColumn("Status", podStatus),
+  defineColumn("Restarts", (object) =>
+    formatValue(
+      getArrayAt(object, "status", "containerStatuses").reduce<number>(
+        (sum, state) => sum + Number(getAtPath(state, "restartCount") ?? 0),
         0,
       ),
     ),
   ),
   ageColumn,
-  wide("IP", (object) => orNone(textAt(object, "status", "podIP"))),
-  wide("Node", (object) => orNone(textAt(object, "spec", "nodeName"))),
-  wide("Nominated Node", (object) => orNone(textAt(object, "status", "nominatedNodeName"))),
-  wide("Readiness Gates", () => "<none>"),
+  defineWideColumn("IP", (object) => orNone(getStringAt(object, "status", "podIP"))),
+  defineWideColumn("Node", (object) => orNone(getStringAt(object, "spec", "nodeName"))),
+  defineWideColumn("Nominated Node", (object) => orNone(getStringAt(object, "status", "nominatedNodeName"))),
+  defineWideColumn("Readiness Gates", () => "<none>"),
 ]
 
-export const namespace: readonly TableColumn[] = [nameColumn, column("Status", field("status", "phase")), ageColumn]
+export const namespaceColumns: readonly TableColumn[] = [
+  nameColumn,
+  defineColumn("Status", field("status", "phase")),
+  ageColumn,
+]
 
 const count =
-  (...fields: readonly string[]): Cell =>
+  (...fields: readonly string[]): CellRenderer =>
   (object) =>
     fields.reduce((sum, name) => sum + (isObject(object[name]) ? Object.keys(object[name]).length : 0), 0)
-export const configMap: readonly TableColumn[] = [
+export const configMapColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Data", (o, n) => display(count("data", "binaryData")(o, n))),
+  defineColumn("Data", (o, n) => formatValue(count("data", "binaryData")(o, n))),
   ageColumn,
 ]
-export const secret: readonly TableColumn[] = [
+export const secretColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Type", field("type")),
-  column("Data", (o, n) => display(count("data")(o, n))),
+  defineColumn("Type", field("type")),
+  defineColumn("Data", (o, n) => formatValue(count("data")(o, n))),
   ageColumn,
 ]
-export const serviceAccount: readonly TableColumn[] = [
+export const serviceAccountColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Secrets", (object) => display(listAt(object, "secrets").length)),
+  defineColumn("Secrets", (object) => formatValue(getArrayAt(object, "secrets").length)),
   ageColumn,
 ]
-export const lease: readonly TableColumn[] = [nameColumn, column("Holder", field("spec", "holderIdentity")), ageColumn]
-export const definition: readonly TableColumn[] = [
+export const leaseColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Created At", (object) => object.metadata.creationTimestamp ?? ""),
+  defineColumn("Holder", field("spec", "holderIdentity")),
+  ageColumn,
+]
+export const definitionColumns: readonly TableColumn[] = [
+  nameColumn,
+  defineColumn("Created At", (object) => object.metadata.creationTimestamp ?? ""),
 ]
 
 function lastSeen(object: KubeObject, nowMs: number): string {
-  const series = textAt(object, "series", "lastObservedTime")
-  return ageOf(series || textAt(object, "lastTimestamp") || textAt(object, "eventTime") || undefined, nowMs)
+  const series = getStringAt(object, "series", "lastObservedTime")
+  return formatAge(
+    series || getStringAt(object, "lastTimestamp") || getStringAt(object, "eventTime") || undefined,
+    nowMs,
+  )
 }
 
-export const event: readonly TableColumn[] = [
-  column("Last Seen", lastSeen),
-  column("Type", field("type")),
-  column("Reason", field("reason")),
-  column("Object", (object) => {
-    const kind = textAt(object, "involvedObject", "kind").toLowerCase()
-    const name = textAt(object, "involvedObject", "name")
+export const eventColumns: readonly TableColumn[] = [
+  defineColumn("Last Seen", lastSeen),
+  defineColumn("Type", field("type")),
+  defineColumn("Reason", field("reason")),
+  defineColumn("Object", (object) => {
+    const kind = getStringAt(object, "involvedObject", "kind").toLowerCase()
+    const name = getStringAt(object, "involvedObject", "name")
     return name === "" ? kind : `${kind}/${name}`
   }),
-  wide("Subobject", field("involvedObject", "fieldPath")),
-  wide("Source", (object) => {
-    const component = textAt(object, "source", "component") || textAt(object, "reportingComponent")
-    const host = textAt(object, "source", "host")
+  defineWideColumn("Subobject", field("involvedObject", "fieldPath")),
+  defineWideColumn("Source", (object) => {
+    const component = getStringAt(object, "source", "component") || getStringAt(object, "reportingComponent")
+    const host = getStringAt(object, "source", "host")
     return host === "" ? component : `${component}, ${host}`
   }),
-  column("Message", (object) => textAt(object, "message").trim()),
-  wide("First Seen", (object, nowMs) =>
-    ageOf(textAt(object, "firstTimestamp") || textAt(object, "eventTime") || undefined, nowMs),
+  defineColumn("Message", (object) => getStringAt(object, "message").trim()),
+  defineWideColumn("First Seen", (object, nowMs) =>
+    formatAge(getStringAt(object, "firstTimestamp") || getStringAt(object, "eventTime") || undefined, nowMs),
   ),
-  wide("Count", (object) => display(at(object, "series", "count") ?? at(object, "count") ?? 1)),
-  { ...wide("Name", (object) => object.metadata.name ?? ""), format: "name" },
+  defineWideColumn("Count", (object) =>
+    formatValue(getAtPath(object, "series", "count") ?? getAtPath(object, "count") ?? 1),
+  ),
+  { ...defineWideColumn("Name", (object) => object.metadata.name ?? ""), format: "name" },
 ]

@@ -1,4 +1,4 @@
-import type { DefinitionVersion, ResourceDefinition, Schema } from "../definition.ts"
+import type { ServedDefinitionVersion, ResourceDefinition, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { metadataSchema } from "../schema/shape.ts"
 import type { ServedKind } from "./kind.ts"
@@ -8,10 +8,10 @@ import { preserveSpecOrStatus } from "./rules.ts"
 export type Conversion = (object: KubeObject, toVersion: string) => KubeObject
 
 const verbs = ["delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"]
-const text: Schema = { type: "string" }
+const text: OpenApiSchema = { type: "string" }
 
 /** Returns one `ServedKind` for each served version of a CRD. Objects are stored in the storage version. */
-export function customKinds(definition: ResourceDefinition, convert: Conversion | undefined): ServedKind[] {
+export function createCustomKinds(definition: ResourceDefinition, convert: Conversion | undefined): ServedKind[] {
   const { group, versions } = definition.spec
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
   return versions
@@ -21,7 +21,7 @@ export function customKinds(definition: ResourceDefinition, convert: Conversion 
 
 function customKind(
   definition: ResourceDefinition,
-  version: DefinitionVersion,
+  version: ServedDefinitionVersion,
   storageApiVersion: string,
   storage: string,
   convert: Conversion | undefined,
@@ -92,7 +92,7 @@ function keepOtherHalves(object: KubeObject, old: KubeObject | undefined, subres
   }
 }
 
-function withMetadata(schema: Schema | undefined): Schema {
+function withMetadata(schema: OpenApiSchema | undefined): OpenApiSchema {
   if (schema === undefined) return { type: "object", "x-kubernetes-preserve-unknown-fields": true }
   return {
     ...schema,

@@ -1,5 +1,5 @@
-import { type StatusCause, display, isObject, type KubeObject } from "../object.ts"
-import { invalidValue, notSupported, required } from "../status.ts"
+import { type StatusCause, formatValue, isObject, type KubeObject } from "../object.ts"
+import { invalidValue, unsupportedValue, requiredField } from "../status.ts"
 
 /** Returns the validation errors of a CustomResourceDefinition. */
 export function validateDefinition(object: KubeObject): StatusCause[] {
@@ -7,22 +7,22 @@ export function validateDefinition(object: KubeObject): StatusCause[] {
   const { spec } = object
   const names = spec?.["names"]
   const versions = spec?.["versions"]
-  if (typeof spec?.["group"] !== "string" || spec["group"] === "") out.push(required("spec.group"))
+  if (typeof spec?.["group"] !== "string" || spec["group"] === "") out.push(requiredField("spec.group"))
   if (spec?.["scope"] !== "Namespaced" && spec?.["scope"] !== "Cluster") {
-    out.push(notSupported("spec.scope", spec?.["scope"] ?? "", ["Cluster", "Namespaced"]))
+    out.push(unsupportedValue("spec.scope", spec?.["scope"] ?? "", ["Cluster", "Namespaced"]))
   }
   for (const field of ["plural", "kind"]) {
     if (!isObject(names) || typeof names[field] !== "string" || names[field] === "")
-      out.push(required(`spec.names.${field}`))
+      out.push(requiredField(`spec.names.${field}`))
   }
-  if (!Array.isArray(versions) || versions.length === 0) out.push(required("spec.versions"))
+  if (!Array.isArray(versions) || versions.length === 0) out.push(requiredField("spec.versions"))
   else if (!versions.every((version) => isObject(version) && typeof version["name"] === "string")) {
-    out.push(required("spec.versions[0].name"))
+    out.push(requiredField("spec.versions[0].name"))
   } else if (versions.filter((version) => isObject(version) && version["storage"] === true).length !== 1) {
     out.push(invalidValue("spec.versions", "", "must have exactly one version marked as storage version"))
   }
   if (out.length === 0 && isObject(names)) {
-    const name = `${display(names["plural"])}.${display(spec?.["group"])}`
+    const name = `${formatValue(names["plural"])}.${formatValue(spec?.["group"])}`
     if (object.metadata.name !== name) {
       out.push(invalidValue("metadata.name", object.metadata.name ?? "", 'must be spec.names.plural+"."+spec.group'))
     }

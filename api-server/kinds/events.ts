@@ -1,4 +1,4 @@
-import { type StatusCause, type KubeObject, textAt } from "../object.ts"
+import { type StatusCause, type KubeObject, getStringAt } from "../object.ts"
 import { invalidValue } from "../status.ts"
 import type { KindRules } from "./kind.ts"
 
@@ -21,13 +21,13 @@ function renamed(object: KubeObject, apiVersion: string, pairs: readonly (readon
 }
 
 function validate(event: KubeObject): StatusCause[] {
-  const involvedNamespace = textAt(event, "involvedObject", "namespace")
+  const involvedNamespace = getStringAt(event, "involvedObject", "namespace")
   const own = event.metadata.namespace ?? ""
   if (involvedNamespace === own || (involvedNamespace === "" && own === "default")) return []
   return [invalidValue("involvedObject.namespace", involvedNamespace, "does not match event.namespace")]
 }
 
-const reference = (field: string) => (event: KubeObject) => textAt(event, "involvedObject", field)
+const reference = (field: string) => (event: KubeObject) => getStringAt(event, "involvedObject", field)
 
 export const eventRules: KindRules = {
   prepare: (event) => {
@@ -46,10 +46,10 @@ export const eventRules: KindRules = {
     "involvedObject.apiVersion": reference("apiVersion"),
     "involvedObject.resourceVersion": reference("resourceVersion"),
     "involvedObject.fieldPath": reference("fieldPath"),
-    reason: (event) => textAt(event, "reason"),
-    reportingComponent: (event) => textAt(event, "reportingComponent"),
-    source: (event) => textAt(event, "source", "component") || textAt(event, "reportingComponent"),
-    type: (event) => textAt(event, "type"),
+    reason: (event) => getStringAt(event, "reason"),
+    reportingComponent: (event) => getStringAt(event, "reportingComponent"),
+    source: (event) => getStringAt(event, "source", "component") || getStringAt(event, "reportingComponent"),
+    type: (event) => getStringAt(event, "type"),
   },
 }
 
@@ -60,7 +60,7 @@ export const eventsGroupRules: KindRules = {
     ...Object.fromEntries(
       ["kind", "namespace", "name", "uid"].map((field) => [`regarding.${field}`, reference(field)]),
     ),
-    reportingController: (event) => textAt(event, "reportingComponent"),
+    reportingController: (event) => getStringAt(event, "reportingComponent"),
   },
   encode: (event) =>
     renamed(

@@ -1,4 +1,4 @@
-import type { PrinterColumn, Schema } from "../definition.ts"
+import type { AdditionalPrinterColumn, OpenApiSchema } from "../definition.ts"
 import type { StatusCause, JsonObject, KubeObject } from "../object.ts"
 
 /** One served version of a resource. All versions share `storageKey`, and therefore their objects. */
@@ -18,12 +18,12 @@ export interface ServedKind {
   readonly storageKey: string
   readonly custom: boolean
   /** The schema of the whole object. Absent for kinds that are stored unchanged. */
-  readonly schema?: Schema
+  readonly schema?: OpenApiSchema
   /** The fields that an empty object of this kind has besides `metadata`. */
   readonly empty: JsonObject
   readonly columns: readonly TableColumn[]
   /** Replaces `columns` for custom resources. */
-  readonly printerColumns?: readonly PrinterColumn[]
+  readonly printerColumns?: readonly AdditionalPrinterColumn[]
   readonly deprecationWarning?: string
   readonly rules: KindRules
 }
@@ -65,6 +65,6 @@ export interface TableColumn {
   readonly cell: (object: KubeObject, nowMs: number) => unknown
 }
 
-export function apiVersionOf(kind: Pick<ServedKind, "group" | "version">): string {
+export function getApiVersion(kind: Pick<ServedKind, "group" | "version">): string {
   return kind.group === "" ? kind.version : `${kind.group}/${kind.version}`
 }

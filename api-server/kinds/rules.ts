@@ -1,5 +1,15 @@
-import { at, type StatusCause, copy, display, equal, isObject, type KubeObject, listAt, textAt } from "../object.ts"
-import { invalidValue, notSupported, required } from "../status.ts"
+import {
+  getAtPath,
+  type StatusCause,
+  cloneJson,
+  formatValue,
+  isJsonEqual,
+  isObject,
+  type KubeObject,
+  getArrayAt,
+  getStringAt,
+} from "../object.ts"
+import { invalidValue, unsupportedValue, requiredField } from "../status.ts"
 import { validateDefinition } from "./definition-validation.ts"
 import type { KindRules } from "./kind.ts"
 
@@ -14,7 +24,7 @@ export function preserveSpecOrStatus(object: KubeObject, old: KubeObject | undef
   }
   const before = old[half]
   if (before === undefined) delete object[half]
-  else object[half] = copy(before)
+  else object[half] = cloneJson(before)
 }
 
 export const namespaceRules: KindRules = {
@@ -30,10 +40,10 @@ export const namespaceRules: KindRules = {
     if (old === undefined) {
       namespace.spec = { ...namespace.spec, finalizers: ["kubernetes"] }
       namespace.status = { phase: "Active" }
-    } else if (subresource === "" && old.spec !== undefined) namespace.spec = copy(old.spec)
+    } else if (subresource === "" && old.spec !== undefined) namespace.spec = cloneJson(old.spec)
   },
   selectable: {
-    "status.phase": (namespace) => textAt(namespace, "status", "phase"),
+    "status.phase": (namespace) => getStringAt(namespace, "status", "phase"),
     name: (namespace) => namespace.metadata.name ?? "",
   },
 }
@@ -60,26 +70,26 @@ export const nodeRules: KindRules = {
     node.spec ??= {}
     if (old !== undefined) {
       preserveSpecOrStatus(node, old, subresource)
-      node.status = { ...copy(emptyNodeStatus), ...node.status }
+      node.status = { ...cloneJson(emptyNodeStatus), ...node.status }
       return
     }
-    node.status = { ...copy(emptyNodeStatus), ...node.status }
+    node.status = { ...cloneJson(emptyNodeStatus), ...node.status }
     // kube-apiserver's admission adds this taint to new nodes.
-    const taints = listAt(node, "spec", "taints")
+    const taints = getArrayAt(node, "spec", "taints")
     const notReady = { key: "node.kubernetes.io/not-ready", effect: "NoSchedule" }
     const present = taints.some(
-      (taint) => textAt(taint, "key") === notReady.key && textAt(taint, "effect") === "NoSchedule",
+      (taint) => getStringAt(taint, "key") === notReady.key && getStringAt(taint, "effect") === "NoSchedule",
     )
     if (!present && !isReady(node)) node.spec["taints"] = [...taints, notReady]
   },
   selectable: {
-    "spec.unschedulable": (node) => display(at(node, "spec", "unschedulable") === true),
+    "spec.unschedulable": (node) => formatValue(getAtPath(node, "spec", "unschedulable") === true),
   },
 }
 
 function isReady(node: KubeObject): boolean {
-  return listAt(node, "status", "conditions").some(
-    (condition) => textAt(condition, "type") === "Ready" && textAt(condition, "status") === "True",
+  return getArrayAt(node, "status", "conditions").some(
+    (condition) => getStringAt(condition, "type") === "Ready" && getStringAt(condition, "status") === "True",
   )
 }
 
@@ -90,16 +100,16 @@ export const podRules: KindRules = {
     preserveSpecOrStatus(pod, old, subresource)
     if (old === undefined) pod.status = { phase: "Pending", qosClass: "BestEffort" }
   },
-  validate: (pod) => (listAt(pod, "spec", "containers").length === 0 ? [required("spec.containers")] : []),
+  validate: (pod) => (getArrayAt(pod, "spec", "containers").length === 0 ? [requiredField("spec.containers")] : []),
   selectable: {
-    "spec.nodeName": (pod) => textAt(pod, "spec", "nodeName"),
-    "spec.restartPolicy": (pod) => textAt(pod, "spec", "restartPolicy"),
-    "spec.schedulerName": (pod) => textAt(pod, "spec", "schedulerName"),
-    "spec.serviceAccountName": (pod) => textAt(pod, "spec", "serviceAccountName"),
-    "spec.hostNetwork": (pod) => display(at(pod, "spec", "hostNetwork") === true),
-    "status.phase": (pod) => textAt(pod, "status", "phase"),
-    "status.podIP": (pod) => textAt(pod, "status", "podIP"),
-    "status.nominatedNodeName": (pod) => textAt(pod, "status", "nominatedNodeName"),
+    "spec.nodeName": (pod) => getStringAt(pod, "spec", "nodeName"),
+    "spec.restartPolicy": (pod) => getStringAt(pod, "spec", "restartPolicy"),
+    "spec.schedulerName": (pod) => getStringAt(pod, "spec", "schedulerName"),
+    "spec.serviceAccountName": (pod) => getStringAt(pod, "spec", "serviceAccountName"),
+    "spec.hostNetwork": (pod) => formatValue(getAtPath(pod, "spec", "hostNetwork") === true),
+    "status.phase": (pod) => getStringAt(pod, "status", "phase"),
+    "status.podIP": (pod) => getStringAt(pod, "status", "podIP"),
+    "status.nominatedNodeName": (pod) => getStringAt(pod, "status", "nominatedNodeName"),
   },
 }
 
@@ -120,7 +130,7 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause
   }
   if (old?.["immutable"] === true) {
     for (const field of ["data", "binaryData", "immutable"]) {
-      if (!equal(object[field], old[field])) {
+      if (!isJsonEqual(object[field], old[field])) {
         const message = "Forbidden: field is immutable when `immutable` is set"
         out.push({ reason: "FieldValueForbidden", message, field })
       }
@@ -137,7 +147,7 @@ export const secretRules: KindRules = {
     const plain = secret["stringData"]
     if (!isObject(plain)) return
     const data: Record<string, unknown> = isObject(secret["data"]) ? secret["data"] : {}
-    for (const [key, value] of Object.entries(plain)) data[key] = Buffer.from(display(value)).toString("base64")
+    for (const [key, value] of Object.entries(plain)) data[key] = Buffer.from(formatValue(value)).toString("base64")
     secret["data"] = data
     delete secret["stringData"]
   },
@@ -153,7 +163,7 @@ export const secretRules: KindRules = {
     }
     return out
   },
-  selectable: { type: (secret) => textAt(secret, "type") },
+  selectable: { type: (secret) => getStringAt(secret, "type") },
 }
 
 export const serviceAccountRules: KindRules = { deleteReturnsObject: true }
@@ -161,7 +171,7 @@ export const serviceAccountRules: KindRules = { deleteReturnsObject: true }
 export const endpointSliceRules: KindRules = {
   generation: true,
   defaults: (slice) => {
-    for (const port of listAt(slice, "ports")) {
+    for (const port of getArrayAt(slice, "ports")) {
       if (!isObject(port)) continue
       port["name"] ??= ""
       port["protocol"] ??= "TCP"
@@ -169,16 +179,16 @@ export const endpointSliceRules: KindRules = {
   },
   validate: (slice, old) => {
     const out: StatusCause[] = []
-    const type = textAt(slice, "addressType")
+    const type = getStringAt(slice, "addressType")
     const allowed = ["FQDN", "IPv4", "IPv6"]
-    if (type === "") out.push(required("addressType"))
-    else if (!allowed.includes(type)) out.push(notSupported("addressType", type, allowed))
-    if (old !== undefined && type !== textAt(old, "addressType")) {
+    if (type === "") out.push(requiredField("addressType"))
+    else if (!allowed.includes(type)) out.push(unsupportedValue("addressType", type, allowed))
+    if (old !== undefined && type !== getStringAt(old, "addressType")) {
       out.push(invalidValue("addressType", type, "field is immutable"))
     }
-    for (const [i, endpoint] of listAt(slice, "endpoints").entries()) {
-      if (listAt(endpoint, "addresses").length === 0) {
-        out.push(required(`endpoints[${i}].addresses`, "must contain at least 1 address"))
+    for (const [i, endpoint] of getArrayAt(slice, "endpoints").entries()) {
+      if (getArrayAt(endpoint, "addresses").length === 0) {
+        out.push(requiredField(`endpoints[${i}].addresses`, "must contain at least 1 address"))
       }
     }
     return out
@@ -190,8 +200,8 @@ export const leaseRules: KindRules = {
   versionedUpdate: true,
   validate: (lease) => {
     const out: StatusCause[] = []
-    const seconds = at(lease, "spec", "leaseDurationSeconds")
-    const transitions = at(lease, "spec", "leaseTransitions")
+    const seconds = getAtPath(lease, "spec", "leaseDurationSeconds")
+    const transitions = getAtPath(lease, "spec", "leaseTransitions")
     if (seconds !== undefined && Number(seconds) <= 0) {
       out.push(invalidValue("spec.leaseDurationSeconds", seconds, "must be greater than 0"))
     }
@@ -209,7 +219,7 @@ export const definitionRules: KindRules = {
   defaults: (definition) => {
     const spec = (definition.spec ??= {})
     const conversion = (spec["conversion"] ??= { strategy: "None" })
-    const service = at(conversion, "webhook", "clientConfig", "service")
+    const service = getAtPath(conversion, "webhook", "clientConfig", "service")
     if (isObject(service)) service["port"] ??= 443
   },
   prepare: (definition, old, subresource) => {
@@ -223,14 +233,14 @@ export const definitionRules: KindRules = {
       reason,
       message,
     })
-    const stored = listAt(spec, "versions").filter((version) => at(version, "storage") === true)
+    const stored = getArrayAt(spec, "versions").filter((version) => getAtPath(version, "storage") === true)
     definition.status = {
       conditions: [
         condition("NamesAccepted", "NoConflicts", "no conflicts found"),
         condition("Established", "InitialNamesAccepted", "the initial names have been accepted"),
       ],
-      acceptedNames: copy(spec["names"]),
-      storedVersions: stored.map((version) => textAt(version, "name")),
+      acceptedNames: cloneJson(spec["names"]),
+      storedVersions: stored.map((version) => getStringAt(version, "name")),
     }
   },
   validate: validateDefinition,

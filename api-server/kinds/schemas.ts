@@ -1,17 +1,21 @@
-import type { Schema } from "../definition.ts"
+import type { OpenApiSchema } from "../definition.ts"
 import { metadataSchema } from "../schema/shape.ts"
 
 // Schemas of the built-in kinds that are validated, merged and owned field by field. `nullable` marks a field that is a pointer
 // in Go. Such a field keeps its zero value, which is dropped from other fields.
 
-const text: Schema = { type: "string" }
-const integer: Schema = { type: "integer" }
-const boolean: Schema = { type: "boolean" }
-const optional = (schema: Schema): Schema => ({ ...schema, nullable: true })
-const struct = (properties: Record<string, Schema>): Schema => ({ type: "object", properties })
-const texts: Schema = { type: "object", additionalProperties: text }
-const list = (items: Schema): Schema => ({ type: "array", items })
-const keyed = (keys: readonly string[], items: Schema, patchKey: string | undefined = keys[0]): Schema => ({
+const text: OpenApiSchema = { type: "string" }
+const integer: OpenApiSchema = { type: "integer" }
+const boolean: OpenApiSchema = { type: "boolean" }
+const optional = (schema: OpenApiSchema): OpenApiSchema => ({ ...schema, nullable: true })
+const struct = (properties: Record<string, OpenApiSchema>): OpenApiSchema => ({ type: "object", properties })
+const texts: OpenApiSchema = { type: "object", additionalProperties: text }
+const list = (items: OpenApiSchema): OpenApiSchema => ({ type: "array", items })
+const keyed = (
+  keys: readonly string[],
+  items: OpenApiSchema,
+  patchKey: string | undefined = keys[0],
+): OpenApiSchema => ({
   ...list(items),
   "x-kubernetes-list-type": "map",
   "x-kubernetes-list-map-keys": keys,
@@ -19,9 +23,9 @@ const keyed = (keys: readonly string[], items: Schema, patchKey: string | undefi
     ? {}
     : { "x-kubernetes-patch-merge-key": patchKey, "x-kubernetes-patch-strategy": "merge" }),
 })
-const whole = (schema: Schema): Schema => ({ ...schema, "x-kubernetes-map-type": "atomic" })
-const open: Schema = { type: "object", "x-kubernetes-preserve-unknown-fields": true }
-const kind = (properties: Record<string, Schema>): Schema =>
+const whole = (schema: OpenApiSchema): OpenApiSchema => ({ ...schema, "x-kubernetes-map-type": "atomic" })
+const open: OpenApiSchema = { type: "object", "x-kubernetes-preserve-unknown-fields": true }
+const kind = (properties: Record<string, OpenApiSchema>): OpenApiSchema =>
   struct({ apiVersion: text, kind: text, metadata: metadataSchema, ...properties })
 
 const reference = whole(
@@ -65,7 +69,7 @@ const loadBalancerIngress = struct({
   ports: list(struct({ port: integer, protocol: text, error: optional(text) })),
 })
 
-export const service = kind({
+export const serviceSchema = kind({
   spec: struct({
     ports: keyed(["port", "protocol"], servicePort),
     selector: whole(texts),
@@ -91,25 +95,25 @@ export const service = kind({
   status: struct({ loadBalancer: struct({ ingress: list(loadBalancerIngress) }), conditions }),
 })
 
-export const namespace = kind({
+export const namespaceSchema = kind({
   spec: struct({ finalizers: list(text) }),
   status: struct({ phase: text, conditions }),
 })
 
-export const configMap = kind({
+export const configMapSchema = kind({
   data: texts,
   binaryData: texts,
   immutable: optional(boolean),
 })
 
-export const secret = kind({
+export const secretSchema = kind({
   data: texts,
   stringData: texts,
   type: text,
   immutable: optional(boolean),
 })
 
-export const serviceAccount = kind({
+export const serviceAccountSchema = kind({
   secrets: keyed(["name"], reference),
   imagePullSecrets: keyed(["name"], struct({ name: text })),
   automountServiceAccountToken: optional(boolean),
@@ -126,7 +130,7 @@ const endpoint = struct({
   hints: optional(struct({ forZones: list(struct({ name: text })), forNodes: list(struct({ name: text })) })),
 })
 
-export const endpointSlice = kind({
+export const endpointSliceSchema = kind({
   addressType: text,
   endpoints: list(endpoint),
   ports: list(
@@ -134,7 +138,7 @@ export const endpointSlice = kind({
   ),
 })
 
-export const lease = kind({
+export const leaseSchema = kind({
   spec: struct({
     holderIdentity: optional(text),
     leaseDurationSeconds: optional(integer),
@@ -148,7 +152,7 @@ export const lease = kind({
 
 const source = struct({ component: text, host: text })
 
-export const event = kind({
+export const coreEventSchema = kind({
   involvedObject: reference,
   reason: text,
   message: text,
@@ -165,7 +169,7 @@ export const event = kind({
   reportingInstance: text,
 })
 
-export const eventOfEvents = kind({
+export const eventsGroupEventSchema = kind({
   regarding: reference,
   reason: text,
   note: text,
@@ -184,7 +188,7 @@ export const eventOfEvents = kind({
 
 const taint = struct({ key: text, value: text, effect: text, timeAdded: optional(text) })
 
-export const node = kind({
+export const nodeSchema = kind({
   spec: struct({
     podCIDR: text,
     podCIDRs: { ...list(text), "x-kubernetes-list-type": "set", "x-kubernetes-patch-strategy": "merge" },

@@ -1,19 +1,19 @@
 import { parseIp } from "../../protocols/ip.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
-import { validateLabelValue, validateQualifiedName } from "../metadata.ts"
+import { validateMetadataLabelValue, validateQualifiedName } from "../metadata.ts"
 import { validateObjectName } from "../names.ts"
 import {
-  at,
+  getAtPath,
   type StatusCause,
-  display,
-  equal,
+  formatValue,
+  isJsonEqual,
   isObject,
   type JsonObject,
   type KubeObject,
-  listAt,
-  textAt,
+  getArrayAt,
+  getStringAt,
 } from "../object.ts"
-import { duplicate, forbiddenField, invalidValue, notSupported, required } from "../status.ts"
+import { duplicateValue, forbiddenField, invalidValue, unsupportedValue, requiredField } from "../status.ts"
 
 const IP_TEXT = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
 const portText = "must be between 1 and 65535, inclusive"
@@ -32,10 +32,10 @@ export function validateService(
     checkStatus(service, out)
     return out
   }
-  const type = textAt(service, "spec", "type")
-  const ports = listAt(service, "spec", "ports").filter(isObject)
-  const headless = type === "ClusterIP" && textAt(service, "spec", "clusterIP") === "None"
-  if (ports.length === 0 && !headless && type !== "ExternalName") out.push(required("spec.ports"))
+  const type = getStringAt(service, "spec", "type")
+  const ports = getArrayAt(service, "spec", "ports").filter(isObject)
+  const headless = type === "ClusterIP" && getStringAt(service, "spec", "clusterIP") === "None"
+  if (ports.length === 0 && !headless && type !== "ExternalName") out.push(requiredField("spec.ports"))
   checkPorts(ports, type, nodePorts, out)
   oneOf(service, "sessionAffinity", ["ClientIP", "None"], out)
   oneOf(service, "type", ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"], out)
@@ -50,8 +50,9 @@ export function validateService(
 }
 
 function oneOf(service: KubeObject, field: string, allowed: readonly string[], out: StatusCause[]): void {
-  const value = at(service, "spec", field)
-  if (value !== undefined && !allowed.includes(display(value))) out.push(notSupported(`spec.${field}`, value, allowed))
+  const value = getAtPath(service, "spec", field)
+  if (value !== undefined && !allowed.includes(formatValue(value)))
+    out.push(unsupportedValue(`spec.${field}`, value, allowed))
 }
 
 function checkPorts(
@@ -64,16 +65,16 @@ function checkPorts(
   const seen = new Set<string>()
   for (const [i, port] of ports.entries()) {
     const path = `spec.ports[${i}]`
-    const name = textAt(port, "name")
-    const protocol = textAt(port, "protocol")
-    if (name === "" && ports.length > 1) out.push(required(`${path}.name`))
+    const name = getStringAt(port, "name")
+    const protocol = getStringAt(port, "protocol")
+    if (name === "" && ports.length > 1) out.push(requiredField(`${path}.name`))
     const error = name === "" ? undefined : validateObjectName("label", name, false)
     if (error !== undefined) out.push(invalidValue(`${path}.name`, name, error))
-    else if (name !== "" && names.has(name)) out.push(duplicate(`${path}.name`, name))
+    else if (name !== "" && names.has(name)) out.push(duplicateValue(`${path}.name`, name))
     names.add(name)
     if (!isPort(port["port"])) out.push(invalidValue(`${path}.port`, port["port"] ?? 0, portText))
     if (!["SCTP", "TCP", "UDP"].includes(protocol)) {
-      out.push(notSupported(`${path}.protocol`, protocol, ["SCTP", "TCP", "UDP"]))
+      out.push(unsupportedValue(`${path}.protocol`, protocol, ["SCTP", "TCP", "UDP"]))
     }
     const target = port["targetPort"]
     if (typeof target === "number" && !isPort(target)) out.push(invalidValue(`${path}.targetPort`, target, portText))
@@ -81,8 +82,8 @@ function checkPorts(
       const text = "must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)"
       out.push(invalidValue(`${path}.targetPort`, target, text))
     }
-    const key = `${protocol}/${display(port["port"])}`
-    if (seen.has(key)) out.push(duplicate(path, { protocol, port: port["port"] }))
+    const key = `${protocol}/${formatValue(port["port"])}`
+    if (seen.has(key)) out.push(duplicateValue(path, { protocol, port: port["port"] }))
     seen.add(key)
     const node = port["nodePort"]
     if (typeof node !== "number") continue
@@ -96,16 +97,16 @@ function checkPorts(
 }
 
 function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): void {
-  const policy = at(service, "spec", "externalTrafficPolicy")
-  const externalIps = listAt(service, "spec", "externalIPs").length > 0
+  const policy = getAtPath(service, "spec", "externalTrafficPolicy")
+  const externalIps = getArrayAt(service, "spec", "externalIPs").length > 0
   const external = type === "NodePort" || type === "LoadBalancer" || (type === "ClusterIP" && externalIps)
   if (policy !== undefined) {
     const field = "spec.externalTrafficPolicy"
     if (!external) out.push(invalidValue(field, policy, "may only be set for externally-accessible services"))
-    else if (policy !== "Cluster" && policy !== "Local") out.push(notSupported(field, policy, ["Cluster", "Local"]))
-  } else if (external) out.push(required("spec.externalTrafficPolicy"))
+    else if (policy !== "Cluster" && policy !== "Local") out.push(unsupportedValue(field, policy, ["Cluster", "Local"]))
+  } else if (external) out.push(requiredField("spec.externalTrafficPolicy"))
   oneOf(service, "internalTrafficPolicy", ["Cluster", "Local"], out)
-  const health = at(service, "spec", "healthCheckNodePort")
+  const health = getAtPath(service, "spec", "healthCheckNodePort")
   if (health !== undefined && !(type === "LoadBalancer" && policy === "Local")) {
     const text = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'"
     out.push(invalidValue("spec.healthCheckNodePort", health, text))
@@ -113,11 +114,11 @@ function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): v
 }
 
 function checkAddresses(service: KubeObject, type: string, out: StatusCause[]): void {
-  const primary = textAt(service, "spec", "clusterIP")
-  const all = listAt(service, "spec", "clusterIPs").map(display)
+  const primary = getStringAt(service, "spec", "clusterIP")
+  const all = getArrayAt(service, "spec", "clusterIPs").map(formatValue)
   if (type === "ExternalName") {
     if (all.length > 0) out.push(forbiddenField("spec.clusterIPs", "may not be set when `type` is 'ExternalName'"))
-    if (textAt(service, "spec", "externalName") === "") out.push(required("spec.externalName"))
+    if (getStringAt(service, "spec", "externalName") === "") out.push(requiredField("spec.externalName"))
     return
   }
   if (all.length > 0 && primary !== all[0]) {
@@ -130,86 +131,86 @@ function checkAddresses(service: KubeObject, type: string, out: StatusCause[]): 
       }
     } else if (parseIp(address) === undefined) out.push(invalidValue(`spec.clusterIPs[${i}]`, address, IP_TEXT))
   }
-  const families = listAt(service, "spec", "ipFamilies")
+  const families = getArrayAt(service, "spec", "ipFamilies")
   if (families.length > 2) out.push(invalidValue("spec.ipFamilies", families, "may only hold up to 2 values"))
-  if (families.length === 2 && families[0] === families[1]) out.push(duplicate("spec.ipFamilies[1]", families[1]))
+  if (families.length === 2 && families[0] === families[1]) out.push(duplicateValue("spec.ipFamilies[1]", families[1]))
   for (const [i, family] of families.entries()) {
     if (family !== "IPv4" && family !== "IPv6")
-      out.push(notSupported(`spec.ipFamilies[${i}]`, family, ["IPv4", "IPv6"]))
+      out.push(unsupportedValue(`spec.ipFamilies[${i}]`, family, ["IPv4", "IPv6"]))
   }
-  for (const [i, address] of listAt(service, "spec", "externalIPs").entries()) {
-    if (parseIp(display(address)) === undefined) out.push(invalidValue(`spec.externalIPs[${i}]`, address, IP_TEXT))
+  for (const [i, address] of getArrayAt(service, "spec", "externalIPs").entries()) {
+    if (parseIp(formatValue(address)) === undefined) out.push(invalidValue(`spec.externalIPs[${i}]`, address, IP_TEXT))
   }
 }
 
 function checkLoadBalancer(service: KubeObject, type: string, out: StatusCause[]): void {
-  for (const [i, range] of listAt(service, "spec", "loadBalancerSourceRanges").entries()) {
+  for (const [i, range] of getArrayAt(service, "spec", "loadBalancerSourceRanges").entries()) {
     if (type !== "LoadBalancer") {
       out.push(forbiddenField("spec.loadBalancerSourceRanges", "may only be used when `type` is 'LoadBalancer'"))
       break
     }
-    if (parsePrefix(display(range).trim()) === undefined) {
+    if (parsePrefix(formatValue(range).trim()) === undefined) {
       const text = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
       out.push(invalidValue(`spec.loadBalancerSourceRanges[${i}]`, range, text))
     }
   }
-  const wanted = at(service, "spec", "loadBalancerClass")
+  const wanted = getAtPath(service, "spec", "loadBalancerClass")
   if (wanted !== undefined && type !== "LoadBalancer") {
     out.push(forbiddenField("spec.loadBalancerClass", "may only be used when `type` is 'LoadBalancer'"))
   }
-  const wrong = wanted === undefined ? undefined : validateQualifiedName(display(wanted))
+  const wrong = wanted === undefined ? undefined : validateQualifiedName(formatValue(wanted))
   if (wrong !== undefined) out.push(invalidValue("spec.loadBalancerClass", wanted, wrong))
-  if (at(service, "spec", "allocateLoadBalancerNodePorts") !== undefined && type !== "LoadBalancer") {
+  if (getAtPath(service, "spec", "allocateLoadBalancerNodePorts") !== undefined && type !== "LoadBalancer") {
     const text = "may only be used when `type` is 'LoadBalancer'"
     out.push(forbiddenField("spec.allocateLoadBalancerNodePorts", text))
   }
 }
 
 function checkSelector(service: KubeObject, out: StatusCause[]): void {
-  const selector = at(service, "spec", "selector")
+  const selector = getAtPath(service, "spec", "selector")
   for (const [key, value] of Object.entries(isObject(selector) ? selector : {})) {
     const errors = [
       [key, validateQualifiedName(key)],
-      [value, validateLabelValue(display(value))],
+      [value, validateMetadataLabelValue(formatValue(value))],
     ] as const
     for (const [text, error] of errors) if (error !== undefined) out.push(invalidValue("spec.selector", text, error))
   }
 }
 
 function checkAffinity(service: KubeObject, out: StatusCause[]): void {
-  const seconds = at(service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds")
+  const seconds = getAtPath(service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds")
   if (typeof seconds !== "number" || (seconds > 0 && seconds <= 86_400)) return
   const field = "spec.sessionAffinityConfig.clientIP.timeoutSeconds"
   out.push(invalidValue(field, seconds, "must be greater than 0 and less than 86400"))
 }
 
 function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: StatusCause[]): void {
-  const before = textAt(old, "spec", "type")
-  const had = listAt(old, "spec", "clusterIPs")
-  const now = listAt(service, "spec", "clusterIPs")
+  const before = getStringAt(old, "spec", "type")
+  const had = getArrayAt(old, "spec", "clusterIPs")
+  const now = getArrayAt(service, "spec", "clusterIPs")
   if (type !== "ExternalName" && before !== "ExternalName" && had[0] !== undefined && had[0] !== now[0]) {
     out.push(invalidValue("spec.clusterIPs[0]", now.length === 0 ? "" : now, "may not change once set"))
   }
   if (type === "LoadBalancer" && before === "LoadBalancer") {
-    const was = at(old, "spec", "loadBalancerClass")
-    const is = at(service, "spec", "loadBalancerClass")
-    if (!equal(was, is)) out.push(invalidValue("spec.loadBalancerClass", is ?? null, "may not change once set"))
+    const was = getAtPath(old, "spec", "loadBalancerClass")
+    const is = getAtPath(service, "spec", "loadBalancerClass")
+    if (!isJsonEqual(was, is)) out.push(invalidValue("spec.loadBalancerClass", is ?? null, "may not change once set"))
   }
 }
 
 function checkStatus(service: KubeObject, out: StatusCause[]): void {
-  const ingress = listAt(service, "status", "loadBalancer", "ingress")
+  const ingress = getArrayAt(service, "status", "loadBalancer", "ingress")
   const path = "status.loadBalancer.ingress"
-  if (ingress.length > 0 && textAt(service, "spec", "type") !== "LoadBalancer") {
+  if (ingress.length > 0 && getStringAt(service, "spec", "type") !== "LoadBalancer") {
     out.push(forbiddenField(path, 'may only be used when `spec.type` is "LoadBalancer"'))
   }
   for (const [i, entry] of ingress.entries()) {
-    const ip = textAt(entry, "ip")
-    const hostname = textAt(entry, "hostname")
-    const mode = at(entry, "ipMode")
+    const ip = getStringAt(entry, "ip")
+    const hostname = getStringAt(entry, "hostname")
+    const mode = getAtPath(entry, "ipMode")
     if (ip !== "" && parseIp(ip) === undefined) out.push(invalidValue(`${path}[${i}].ip`, ip, IP_TEXT))
     if (ip !== "" && mode !== undefined && mode !== "VIP" && mode !== "Proxy") {
-      out.push(notSupported(`${path}[${i}].ipMode`, mode, ["Proxy", "VIP"]))
+      out.push(unsupportedValue(`${path}[${i}].ipMode`, mode, ["Proxy", "VIP"]))
     }
     if (ip === "" && mode !== undefined) {
       out.push(forbiddenField(`${path}[${i}].ipMode`, "may not be specified when `ip` is not set"))

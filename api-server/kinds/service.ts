@@ -1,16 +1,16 @@
 import {
-  at,
+  getAtPath,
   type StatusCause,
-  copy,
-  display,
-  equal,
+  cloneJson,
+  formatValue,
+  isJsonEqual,
   isObject,
   type JsonObject,
   type KubeObject,
-  listAt,
-  textAt,
+  getArrayAt,
+  getStringAt,
 } from "../object.ts"
-import { ApiError, duplicate, invalidValue } from "../status.ts"
+import { ApiError, duplicateValue, invalidValue } from "../status.ts"
 import type { ServiceAllocator } from "./allocator.ts"
 import type { KindRules } from "./kind.ts"
 import { validateService } from "./service-validation.ts"
@@ -22,23 +22,23 @@ const mayHaveNodePorts = (service: KubeObject): boolean =>
   typeOf(service) === "NodePort" || typeOf(service) === "LoadBalancer"
 const hasNodePorts = (service: KubeObject): boolean =>
   typeOf(service) === "NodePort" ||
-  (typeOf(service) === "LoadBalancer" && at(service, "spec", "allocateLoadBalancerNodePorts") !== false)
-const typeOf = (service: KubeObject): string => textAt(service, "spec", "type")
+  (typeOf(service) === "LoadBalancer" && getAtPath(service, "spec", "allocateLoadBalancerNodePorts") !== false)
+const typeOf = (service: KubeObject): string => getStringAt(service, "spec", "type")
 const external = (service: KubeObject): boolean =>
   typeOf(service) === "NodePort" ||
   typeOf(service) === "LoadBalancer" ||
-  (typeOf(service) === "ClusterIP" && listAt(service, "spec", "externalIPs").length > 0)
+  (typeOf(service) === "ClusterIP" && getArrayAt(service, "spec", "externalIPs").length > 0)
 const needsHealthPort = (service: KubeObject): boolean =>
-  typeOf(service) === "LoadBalancer" && textAt(service, "spec", "externalTrafficPolicy") === "Local"
+  typeOf(service) === "LoadBalancer" && getStringAt(service, "spec", "externalTrafficPolicy") === "Local"
 const isHeadless = (service: KubeObject): boolean =>
-  typeOf(service) === "ClusterIP" && textAt(service, "spec", "clusterIP") === "None"
+  typeOf(service) === "ClusterIP" && getStringAt(service, "spec", "clusterIP") === "None"
 
 const hasSelector = (service: KubeObject): boolean => {
-  const selector = at(service, "spec", "selector")
+  const selector = getAtPath(service, "spec", "selector")
   return isObject(selector) && Object.keys(selector).length > 0
 }
 
-export function serviceRules(allocator: ServiceAllocator): KindRules {
+export function createServiceRules(allocator: ServiceAllocator): KindRules {
   return {
     defaults,
     prepare,
@@ -49,7 +49,7 @@ export function serviceRules(allocator: ServiceAllocator): KindRules {
     deleteReturnsObject: true,
     statusSubresource: true,
     selectable: {
-      "spec.clusterIP": (object) => textAt(object, "spec", "clusterIP"),
+      "spec.clusterIP": (object) => getStringAt(object, "spec", "clusterIP"),
       "spec.type": (object) => typeOf(object),
     },
   }
@@ -61,7 +61,7 @@ function specOf(service: KubeObject): JsonObject {
 }
 
 function portsOf(service: KubeObject): JsonObject[] {
-  return listAt(service, "spec", "ports").filter(isObject)
+  return getArrayAt(service, "spec", "ports").filter(isObject)
 }
 
 function defaults(service: KubeObject): void {
@@ -78,11 +78,11 @@ function defaults(service: KubeObject): void {
   if (hasClusterIp(service)) spec["internalTrafficPolicy"] ??= "Cluster"
   if (typeOf(service) === "LoadBalancer") {
     spec["allocateLoadBalancerNodePorts"] ??= true
-    for (const entry of listAt(service, "status", "loadBalancer", "ingress")) {
+    for (const entry of getArrayAt(service, "status", "loadBalancer", "ingress")) {
       if (isObject(entry) && typeof entry["ip"] === "string") entry["ipMode"] ??= "VIP"
     }
   }
-  for (const condition of listAt(service, "status", "conditions")) {
+  for (const condition of getArrayAt(service, "status", "conditions")) {
     if (!isObject(condition)) continue
     condition["lastTransitionTime"] ??= null
     condition["reason"] ??= ""
@@ -92,12 +92,12 @@ function defaults(service: KubeObject): void {
 
 function prepare(service: KubeObject, old: KubeObject | undefined, subresource: string): void {
   if (subresource === "status") {
-    if (old?.spec !== undefined) service.spec = copy(old.spec)
+    if (old?.spec !== undefined) service.spec = cloneJson(old.spec)
     const status = (service.status ??= {})
     if (!isObject(status["loadBalancer"])) status["loadBalancer"] = {}
     return
   }
-  service.status = old?.status === undefined ? { loadBalancer: {} } : copy(old.status)
+  service.status = old?.status === undefined ? { loadBalancer: {} } : cloneJson(old.status)
   if (typeOf(service) !== "LoadBalancer") service.status["loadBalancer"] = {}
   if (old === undefined) return
   keepAllocated(service, old)
@@ -110,15 +110,15 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
   if (hasClusterIp(service) && hasClusterIp(old)) {
     if (spec["clusterIP"] === undefined && spec["clusterIPs"] === undefined) {
       copyFields(old, service, ["clusterIP", "clusterIPs"])
-    } else if (spec["clusterIPs"] === undefined && spec["clusterIP"] === at(old, "spec", "clusterIP")) {
+    } else if (spec["clusterIPs"] === undefined && spec["clusterIP"] === getAtPath(old, "spec", "clusterIP")) {
       copyFields(old, service, ["clusterIPs"])
     } else if (
-      spec["clusterIP"] !== at(old, "spec", "clusterIP") &&
-      equal(spec["clusterIPs"], at(old, "spec", "clusterIPs"))
+      spec["clusterIP"] !== getAtPath(old, "spec", "clusterIP") &&
+      isJsonEqual(spec["clusterIPs"], getAtPath(old, "spec", "clusterIPs"))
     ) {
       // Only `clusterIP` was changed, so `clusterIPs` follows it.
       spec["clusterIPs"] = [spec["clusterIP"]]
-    } else if (spec["clusterIP"] === undefined) spec["clusterIP"] = listAt(service, "spec", "clusterIPs")[0]
+    } else if (spec["clusterIP"] === undefined) spec["clusterIP"] = getArrayAt(service, "spec", "clusterIPs")[0]
     for (const field of ["ipFamilies", "ipFamilyPolicy"])
       if (spec[field] === undefined) copyFields(old, service, [field])
   }
@@ -130,14 +130,15 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
     }
   }
   if (needsHealthPort(service) && needsHealthPort(old)) {
-    if (at(service, "spec", "healthCheckNodePort") === undefined) copyFields(old, service, ["healthCheckNodePort"])
+    if (getAtPath(service, "spec", "healthCheckNodePort") === undefined)
+      copyFields(old, service, ["healthCheckNodePort"])
   }
 }
 
 function copyFields(from: KubeObject, to: KubeObject, fields: readonly string[]): void {
   for (const field of fields) {
-    const value = at(from, "spec", field)
-    if (value !== undefined) specOf(to)[field] = copy(value)
+    const value = getAtPath(from, "spec", field)
+    if (value !== undefined) specOf(to)[field] = cloneJson(value)
   }
 }
 
@@ -145,7 +146,7 @@ function copyFields(from: KubeObject, to: KubeObject, fields: readonly string[])
 function dropForType(service: KubeObject, old: KubeObject): void {
   const spec = specOf(service)
   const drop = (field: string) => {
-    if (equal(spec[field], at(old, "spec", field))) delete spec[field]
+    if (isJsonEqual(spec[field], getAtPath(old, "spec", field))) delete spec[field]
   }
   if (hasClusterIp(old) && !hasClusterIp(service)) {
     for (const field of ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy"])
@@ -199,11 +200,11 @@ function families(
 ): readonly StatusCause[] {
   const spec = specOf(service)
   const [primary = "IPv4", secondary] = allocator.families
-  const wanted = listAt(service, "spec", "ipFamilies").map(display)
-  const clusterIps = listAt(service, "spec", "clusterIPs")
-    .map(display)
+  const wanted = getArrayAt(service, "spec", "ipFamilies").map(formatValue)
+  const clusterIps = getArrayAt(service, "spec", "clusterIPs")
+    .map(formatValue)
     .filter((address) => address !== "None")
-  for (const [i, address] of (clusterIps.length > 0 ? clusterIps : [textAt(spec, "clusterIP")]).entries()) {
+  for (const [i, address] of (clusterIps.length > 0 ? clusterIps : [getStringAt(spec, "clusterIP")]).entries()) {
     if (address !== "" && address !== "None") wanted[i] ??= address.includes(":") ? "IPv6" : "IPv4"
   }
   for (const [i, family] of wanted.entries()) {
@@ -217,7 +218,7 @@ function families(
     return [invalidValue("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services")]
   }
   if (policy === "SingleStack" && wanted.length > 1) {
-    const before = at(old, "spec", "ipFamilyPolicy")
+    const before = getAtPath(old, "spec", "ipFamilyPolicy")
     if (old === undefined || before === "SingleStack") {
       return [
         invalidValue(
@@ -255,13 +256,13 @@ function clusterAddresses(
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
   const spec = specOf(service)
-  const wanted = listAt(service, "spec", "clusterIPs").map(display)
-  if (wanted.length === 0 && textAt(spec, "clusterIP") !== "") wanted.push(textAt(spec, "clusterIP"))
-  const had = listAt(old, "spec", "clusterIPs")
+  const wanted = getArrayAt(service, "spec", "clusterIPs").map(formatValue)
+  if (wanted.length === 0 && getStringAt(spec, "clusterIP") !== "") wanted.push(getStringAt(spec, "clusterIP"))
+  const had = getArrayAt(old, "spec", "clusterIPs")
   const result: string[] = []
   const crossed = wrongFamilies(service, wanted)
   if (crossed.length > 0) return crossed
-  for (const [i, family] of listAt(service, "spec", "ipFamilies").map(display).entries()) {
+  for (const [i, family] of getArrayAt(service, "spec", "ipFamilies").map(formatValue).entries()) {
     const requested = wanted[i]
     if (requested !== undefined) {
       const owned = had.includes(requested)
@@ -285,8 +286,8 @@ function clusterAddresses(
 }
 
 function wrongFamilies(service: KubeObject, wanted: readonly string[]): readonly StatusCause[] {
-  return listAt(service, "spec", "ipFamilies")
-    .map(display)
+  return getArrayAt(service, "spec", "ipFamilies")
+    .map(formatValue)
     .flatMap((family, i) => {
       const requested = wanted[i]
       if (requested === undefined || requested.includes(":") === (family === "IPv6")) return []
@@ -298,7 +299,7 @@ function wrongFamilies(service: KubeObject, wanted: readonly string[]): readonly
 function usedPorts(service: KubeObject): string[] {
   return portsOf(service)
     .filter((port) => port["nodePort"] !== undefined)
-    .map((port) => `${textAt(port, "protocol")}/${display(port["nodePort"])}`)
+    .map((port) => `${getStringAt(port, "protocol")}/${formatValue(port["nodePort"])}`)
 }
 
 function nodePorts(
@@ -312,9 +313,9 @@ function nodePorts(
     const number = port["nodePort"]
     if (typeof number !== "number") continue
     const field = `spec.ports[${i}].nodePort`
-    const protocol = textAt(port, "protocol")
+    const protocol = getStringAt(port, "protocol")
     const id = `${protocol}/${number}`
-    if (mine.has(id)) return [duplicate(field, number)]
+    if (mine.has(id)) return [duplicateValue(field, number)]
     if (!had.has(id) && allocator.portTaken(number, protocol)) {
       return [invalidValue(field, number, "provided port is already allocated")]
     }
@@ -322,7 +323,7 @@ function nodePorts(
   }
   for (const [i, port] of portsOf(service).entries()) {
     if (port["nodePort"] !== undefined || !hasNodePorts(service)) continue
-    const protocol = textAt(port, "protocol")
+    const protocol = getStringAt(port, "protocol")
     // Ports that differ only in their protocol share one node port.
     const twin = portsOf(service).find((other) => other["port"] === port["port"] && other["nodePort"] !== undefined)
     const shared = typeof twin?.["nodePort"] === "number" ? twin["nodePort"] : undefined

@@ -1,109 +1,129 @@
-import { ageOf, humanDuration } from "../duration.ts"
-import { at, display, listAt, textAt } from "../object.ts"
-import { ageColumn, type Cell, column, labelText, nameColumn, orNone, wide } from "./columns.ts"
+import { formatAge, formatHumanDuration } from "../duration.ts"
+import { getAtPath, formatValue, getArrayAt, getStringAt } from "../object.ts"
+import {
+  ageColumn,
+  type CellRenderer,
+  defineColumn,
+  formatLabels,
+  nameColumn,
+  orNone,
+  defineWideColumn,
+} from "./columns.ts"
 import type { TableColumn } from "./kind.ts"
 
 // Table columns of the workload kinds in `kubectl get all`.
 
 const number =
-  (...path: readonly (string | number)[]): Cell =>
+  (...path: readonly (string | number)[]): CellRenderer =>
   (object) =>
-    Number(at(object, ...path) ?? 0)
+    Number(getAtPath(object, ...path) ?? 0)
 const field =
-  (...path: readonly string[]): Cell =>
+  (...path: readonly string[]): CellRenderer =>
   (object) =>
-    textAt(object, ...path)
+    getStringAt(object, ...path)
 const templateContainers =
-  (field: "name" | "image"): Cell =>
+  (field: "name" | "image"): CellRenderer =>
   (object) =>
-    listAt(object, "spec", "template", "spec", "containers")
-      .map((container) => textAt(container, field))
+    getArrayAt(object, "spec", "template", "spec", "containers")
+      .map((container) => getStringAt(container, field))
       .join(",")
-const selector: Cell = (object) =>
-  labelText(at(object, "spec", "selector", "matchLabels") ?? at(object, "spec", "selector"))
-const template = [wide("Containers", templateContainers("name")), wide("Images", templateContainers("image"))]
-const selected = wide("Selector", selector)
-const ofReplicas: Cell = (object) =>
-  `${Number(at(object, "status", "readyReplicas") ?? 0)}/${Number(at(object, "spec", "replicas") ?? 1)}`
+const selector: CellRenderer = (object) =>
+  formatLabels(getAtPath(object, "spec", "selector", "matchLabels") ?? getAtPath(object, "spec", "selector"))
+const template = [
+  defineWideColumn("Containers", templateContainers("name")),
+  defineWideColumn("Images", templateContainers("image")),
+]
+const selected = defineWideColumn("Selector", selector)
+const ofReplicas: CellRenderer = (object) =>
+  `${Number(getAtPath(object, "status", "readyReplicas") ?? 0)}/${Number(getAtPath(object, "spec", "replicas") ?? 1)}`
 
-export const deployment: readonly TableColumn[] = [
+export const deploymentColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Ready", ofReplicas),
-  column("Up-to-date", (o) => display(at(o, "status", "updatedReplicas") ?? 0)),
-  column("Available", (o) => display(at(o, "status", "availableReplicas") ?? 0)),
+  defineColumn("Ready", ofReplicas),
+  defineColumn("Up-to-date", (o) => formatValue(getAtPath(o, "status", "updatedReplicas") ?? 0)),
+  defineColumn("Available", (o) => formatValue(getAtPath(o, "status", "availableReplicas") ?? 0)),
   ageColumn,
   ...template,
   selected,
 ]
-export const daemonSet: readonly TableColumn[] = [
+export const daemonSetColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Desired", number("status", "desiredNumberScheduled"), "integer"),
-  column("Current", number("status", "currentNumberScheduled"), "integer"),
-  column("Ready", number("status", "numberReady"), "integer"),
-  column("Up-to-date", number("status", "updatedNumberScheduled"), "integer"),
-  column("Available", number("status", "numberAvailable"), "integer"),
-  column("Node Selector", (object) => labelText(at(object, "spec", "template", "spec", "nodeSelector"))),
+  defineColumn("Desired", number("status", "desiredNumberScheduled"), "integer"),
+  defineColumn("Current", number("status", "currentNumberScheduled"), "integer"),
+  defineColumn("Ready", number("status", "numberReady"), "integer"),
+  defineColumn("Up-to-date", number("status", "updatedNumberScheduled"), "integer"),
+  defineColumn("Available", number("status", "numberAvailable"), "integer"),
+  defineColumn("Node Selector", (object) =>
+    formatLabels(getAtPath(object, "spec", "template", "spec", "nodeSelector")),
+  ),
   ageColumn,
   ...template,
   selected,
 ]
-export const replicaSet: readonly TableColumn[] = [
+export const replicaSetColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Desired", number("spec", "replicas"), "integer"),
-  column("Current", number("status", "replicas"), "integer"),
-  column("Ready", number("status", "readyReplicas"), "integer"),
+  defineColumn("Desired", number("spec", "replicas"), "integer"),
+  defineColumn("Current", number("status", "replicas"), "integer"),
+  defineColumn("Ready", number("status", "readyReplicas"), "integer"),
   ageColumn,
   ...template,
   selected,
 ]
-export const statefulSet: readonly TableColumn[] = [nameColumn, column("Ready", ofReplicas), ageColumn, ...template]
-export const autoscaler: readonly TableColumn[] = [
+export const statefulSetColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Reference", (object) => {
-    const target = at(object, "spec", "scaleTargetRef")
-    return `${textAt(target, "kind")}/${textAt(target, "name")}`
+  defineColumn("Ready", ofReplicas),
+  ageColumn,
+  ...template,
+]
+export const autoscalerColumns: readonly TableColumn[] = [
+  nameColumn,
+  defineColumn("Reference", (object) => {
+    const target = getAtPath(object, "spec", "scaleTargetRef")
+    return `${getStringAt(target, "kind")}/${getStringAt(target, "name")}`
   }),
-  column("Targets", () => "<none>"),
-  column("MinPods", (o) => display(at(o, "spec", "minReplicas") ?? "<unset>")),
-  column("MaxPods", (o) => display(at(o, "spec", "maxReplicas") ?? 0)),
-  column("Replicas", (o) => display(at(o, "status", "currentReplicas") ?? 0)),
+  defineColumn("Targets", () => "<none>"),
+  defineColumn("MinPods", (o) => formatValue(getAtPath(o, "spec", "minReplicas") ?? "<unset>")),
+  defineColumn("MaxPods", (o) => formatValue(getAtPath(o, "spec", "maxReplicas") ?? 0)),
+  defineColumn("Replicas", (o) => formatValue(getAtPath(o, "status", "currentReplicas") ?? 0)),
   ageColumn,
 ]
 const jobTemplate =
-  (field: "name" | "image"): Cell =>
+  (field: "name" | "image"): CellRenderer =>
   (object) =>
-    listAt(object, "spec", "jobTemplate", "spec", "template", "spec", "containers")
-      .map((container) => textAt(container, field))
+    getArrayAt(object, "spec", "jobTemplate", "spec", "template", "spec", "containers")
+      .map((container) => getStringAt(container, field))
       .join(",")
-export const cronJob: readonly TableColumn[] = [
+export const cronJobColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Schedule", field("spec", "schedule")),
-  column("Timezone", (object) => orNone(textAt(object, "spec", "timeZone"))),
-  column("Suspend", (object) => at(object, "spec", "suspend") === true, "boolean"),
-  column("Active", (object) => listAt(object, "status", "active").length, "integer"),
-  column("Last Schedule", (object, nowMs) =>
-    orNone(ageOf(at(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
+  defineColumn("Schedule", field("spec", "schedule")),
+  defineColumn("Timezone", (object) => orNone(getStringAt(object, "spec", "timeZone"))),
+  defineColumn("Suspend", (object) => getAtPath(object, "spec", "suspend") === true, "boolean"),
+  defineColumn("Active", (object) => getArrayAt(object, "status", "active").length, "integer"),
+  defineColumn("Last Schedule", (object, nowMs) =>
+    orNone(formatAge(getAtPath(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
   ),
   ageColumn,
-  wide("Containers", jobTemplate("name")),
-  wide("Images", jobTemplate("image")),
-  wide("Selector", () => "<none>"),
+  defineWideColumn("Containers", jobTemplate("name")),
+  defineWideColumn("Images", jobTemplate("image")),
+  defineWideColumn("Selector", () => "<none>"),
 ]
-export const job: readonly TableColumn[] = [
+export const jobColumns: readonly TableColumn[] = [
   nameColumn,
-  column("Status", (object) => {
-    const done = listAt(object, "status", "conditions").find((condition) => textAt(condition, "status") === "True")
-    return done === undefined ? "Running" : textAt(done, "type")
+  defineColumn("Status", (object) => {
+    const done = getArrayAt(object, "status", "conditions").find(
+      (condition) => getStringAt(condition, "status") === "True",
+    )
+    return done === undefined ? "Running" : getStringAt(done, "type")
   }),
-  column(
+  defineColumn(
     "Completions",
-    (o) => `${Number(at(o, "status", "succeeded") ?? 0)}/${Number(at(o, "spec", "completions") ?? 1)}`,
+    (o) => `${Number(getAtPath(o, "status", "succeeded") ?? 0)}/${Number(getAtPath(o, "spec", "completions") ?? 1)}`,
   ),
-  column("Duration", (object, nowMs) => {
-    const start = Date.parse(textAt(object, "status", "startTime"))
+  defineColumn("Duration", (object, nowMs) => {
+    const start = Date.parse(getStringAt(object, "status", "startTime"))
     if (Number.isNaN(start)) return ""
-    const end = Date.parse(textAt(object, "status", "completionTime"))
-    return humanDuration((Number.isNaN(end) ? nowMs : end) - start)
+    const end = Date.parse(getStringAt(object, "status", "completionTime"))
+    return formatHumanDuration((Number.isNaN(end) ? nowMs : end) - start)
   }),
   ageColumn,
   ...template,

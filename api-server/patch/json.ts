@@ -1,5 +1,5 @@
-import { copy, equal, isObject, type JsonObject, set } from "../object.ts"
-import { ApiError, badRequest } from "../status.ts"
+import { cloneJson, isJsonEqual, isObject, type JsonObject, setField } from "../object.ts"
+import { ApiError, badRequestError } from "../status.ts"
 
 const MAX_OPERATIONS = 10_000
 
@@ -7,9 +7,9 @@ const MAX_OPERATIONS = 10_000
  * Applies a JSON patch (RFC 6902).
  * @throws {ApiError} 400 if it is malformed, 413 if it is too long, or 422 if an operation fails.
  */
-export function jsonPatch(target: unknown, patch: unknown): unknown {
+export function applyJsonPatch(target: unknown, patch: unknown): unknown {
   if (!Array.isArray(patch)) {
-    throw badRequest("error decoding patch: json: cannot unmarshal object into Go value of type jsonpatch.Patch")
+    throw badRequestError("error decoding patch: json: cannot unmarshal object into Go value of type jsonpatch.Patch")
   }
   if (patch.length > MAX_OPERATIONS) {
     throw new ApiError(
@@ -18,9 +18,9 @@ export function jsonPatch(target: unknown, patch: unknown): unknown {
       `The allowed maximum operations in a JSON patch is ${MAX_OPERATIONS}, got ${patch.length}`,
     )
   }
-  let document = copy(target)
+  let document = cloneJson(target)
   for (const operation of patch) {
-    if (!isObject(operation)) throw badRequest("error decoding patch: an operation is not an object")
+    if (!isObject(operation)) throw badRequestError("error decoding patch: an operation is not an object")
     document = perform(document, operation)
   }
   return document
@@ -32,14 +32,14 @@ function perform(document: unknown, operation: JsonObject): unknown {
   switch (operation["op"]) {
     case "add":
       if (!has) throw refused()
-      return add(document, path, copy(operation["value"]))
+      return add(document, path, cloneJson(operation["value"]))
     case "remove":
       return remove(document, path)
     case "replace":
       if (!has) throw refused()
       // kube-apiserver treats the replacement of a missing value as an addition.
-      if (read(document, path) === undefined) return add(document, path, copy(operation["value"]))
-      return add(remove(document, path), path, copy(operation["value"]))
+      if (read(document, path) === undefined) return add(document, path, cloneJson(operation["value"]))
+      return add(remove(document, path), path, cloneJson(operation["value"]))
     case "move": {
       const from = pointer(operation["from"])
       const value = read(document, from)
@@ -49,10 +49,10 @@ function perform(document: unknown, operation: JsonObject): unknown {
     case "copy": {
       const value = read(document, pointer(operation["from"]))
       if (value === undefined) throw refused()
-      return add(document, path, copy(value))
+      return add(document, path, cloneJson(value))
     }
     case "test":
-      if (!equal(read(document, path) ?? null, operation["value"] ?? null)) throw refused()
+      if (!isJsonEqual(read(document, path) ?? null, operation["value"] ?? null)) throw refused()
       return document
     default:
       throw refused()
@@ -98,7 +98,7 @@ function add(document: unknown, path: readonly string[], value: unknown): unknow
   const { container, step } = parent(document, path)
   if (Array.isArray(container)) {
     container.splice(step === "-" ? container.length : index(step, container.length), 0, value)
-  } else if (isObject(container)) set(container, step, value)
+  } else if (isObject(container)) setField(container, step, value)
   else throw refused()
   return document
 }

@@ -1,8 +1,8 @@
 import { stringifyExactJson } from "../../common/exact-json.ts"
-import type { Schema } from "../definition.ts"
-import { copy, display, equal, get, isObject, type JsonObject, set } from "../object.ts"
-import { fieldSchema } from "../schema/shape.ts"
-import { badRequest } from "../status.ts"
+import type { OpenApiSchema } from "../definition.ts"
+import { cloneJson, formatValue, isJsonEqual, getField, isObject, type JsonObject, setField } from "../object.ts"
+import { getFieldSchema } from "../schema/shape.ts"
+import { badRequestError } from "../status.ts"
 
 // Strategic merge patch, which merges list items by a key. The key comes from the kind's schema or, without one, from the field's
 // name, which has the same meaning in all built-in kinds.
@@ -32,7 +32,7 @@ interface ListRule {
   readonly merge: boolean
 }
 
-function listRule(schema: Schema | undefined, field: string, parent: Schema | undefined): ListRule {
+function listRule(schema: OpenApiSchema | undefined, field: string, parent: OpenApiSchema | undefined): ListRule {
   if (schema !== undefined) {
     const key = schema["x-kubernetes-patch-merge-key"]
     if (key !== undefined) return { key, merge: true }
@@ -49,20 +49,20 @@ function listRule(schema: Schema | undefined, field: string, parent: Schema | un
  * Applies a strategic merge patch.
  * @throws {ApiError} if the patch is malformed.
  */
-export function strategicMergePatch(schema: Schema | undefined, target: unknown, patch: unknown): unknown {
-  if (!isObject(patch)) throw badRequest("error decoding patch: the patch is not an object")
+export function applyStrategicMergePatch(schema: OpenApiSchema | undefined, target: unknown, patch: unknown): unknown {
+  if (!isObject(patch)) throw badRequestError("error decoding patch: the patch is not an object")
   return mergeMaps(schema, isObject(target) ? target : {}, patch)
 }
 
-function mergeMaps(schema: Schema | undefined, target: JsonObject, patch: JsonObject): JsonObject {
-  const directive = get(patch, "$patch")
+function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch: JsonObject): JsonObject {
+  const directive = getField(patch, "$patch")
   if (directive === "replace") return withoutDirectives(patch)
   if (directive === "delete") return {}
   if (directive !== undefined && directive !== "merge") {
-    throw badRequest(`unknown patch type found: ${display(directive)}`)
+    throw badRequestError(`unknown patch type found: ${formatValue(directive)}`)
   }
-  const result: JsonObject = copy(target)
-  const retained = get(patch, "$retainKeys")
+  const result: JsonObject = cloneJson(target)
+  const retained = getField(patch, "$retainKeys")
   if (Array.isArray(retained)) {
     for (const key of Object.keys(result)) if (!retained.includes(key)) delete result[key]
   }
@@ -70,24 +70,24 @@ function mergeMaps(schema: Schema | undefined, target: JsonObject, patch: JsonOb
     if (key === "$patch" || key === "$retainKeys") continue
     if (key.startsWith("$deleteFromPrimitiveList/")) {
       const field = key.slice("$deleteFromPrimitiveList/".length)
-      const list = get(result, field)
+      const list = getField(result, field)
       if (Array.isArray(list) && Array.isArray(value)) {
-        set(
+        setField(
           result,
           field,
-          list.filter((item: unknown) => !value.some((gone: unknown) => equal(gone, item))),
+          list.filter((item: unknown) => !value.some((gone: unknown) => isJsonEqual(gone, item))),
         )
       }
       continue
     }
     if (key.startsWith("$setElementOrder/")) continue
-    const below = fieldSchema(schema, key)
+    const below = getFieldSchema(schema, key)
     if (value === null) delete result[key]
     else if (isObject(value)) {
-      const old = get(result, key)
-      set(result, key, mergeMaps(below, isObject(old) ? old : {}, value))
-    } else if (Array.isArray(value)) set(result, key, mergeLists(below, schema, key, get(result, key), value))
-    else set(result, key, value)
+      const old = getField(result, key)
+      setField(result, key, mergeMaps(below, isObject(old) ? old : {}, value))
+    } else if (Array.isArray(value)) setField(result, key, mergeLists(below, schema, key, getField(result, key), value))
+    else setField(result, key, value)
   }
   for (const [key, order] of Object.entries(patch)) {
     if (key.startsWith("$setElementOrder/")) reorder(schema, result, key.slice("$setElementOrder/".length), order)
@@ -96,8 +96,8 @@ function mergeMaps(schema: Schema | undefined, target: JsonObject, patch: JsonOb
 }
 
 function mergeLists(
-  schema: Schema | undefined,
-  parent: Schema | undefined,
+  schema: OpenApiSchema | undefined,
+  parent: OpenApiSchema | undefined,
   field: string,
   old: unknown,
   patch: readonly unknown[],
@@ -107,28 +107,28 @@ function mergeLists(
   if (!rule.merge || replace || !Array.isArray(old)) {
     return patch
       .filter((item) => !(isObject(item) && typeof item["$patch"] === "string"))
-      .map((item) => (isObject(item) ? withoutDirectives(item) : copy(item)))
+      .map((item) => (isObject(item) ? withoutDirectives(item) : cloneJson(item)))
   }
   if (rule.key === undefined) {
-    return [...copy(old), ...patch.filter((item) => !old.some((had: unknown) => equal(had, item)))]
+    return [...cloneJson(old), ...patch.filter((item) => !old.some((had: unknown) => isJsonEqual(had, item)))]
   }
   const { key } = rule
-  const result: unknown[] = copy(old)
+  const result: unknown[] = cloneJson(old)
   const added: unknown[] = []
   for (const item of patch) {
     if (!isObject(item))
-      throw badRequest(`map: ${stringifyExactJson(item)} does not contain declared merge key: ${key}`)
-    const id = get(item, key)
+      throw badRequestError(`map: ${stringifyExactJson(item)} does not contain declared merge key: ${key}`)
+    const id = getField(item, key)
     if (id === undefined)
-      throw badRequest(`map: ${stringifyExactJson(item)} does not contain declared merge key: ${key}`)
-    const position = result.findIndex((had) => isObject(had) && equal(get(had, key), id))
+      throw badRequestError(`map: ${stringifyExactJson(item)} does not contain declared merge key: ${key}`)
+    const position = result.findIndex((had) => isObject(had) && isJsonEqual(getField(had, key), id))
     const had = result[position]
     if (item["$patch"] === "delete") {
       if (position >= 0) result.splice(position, 1)
     } else if (isObject(had)) result[position] = mergeMaps(schema?.items, had, item)
     else added.push(mergeMaps(schema?.items, {}, item))
   }
-  return inPatchOrder(result, added, patch, (item) => (isObject(item) ? get(item, key) : undefined))
+  return inPatchOrder(result, added, patch, (item) => (isObject(item) ? getField(item, key) : undefined))
 }
 
 /**
@@ -141,7 +141,7 @@ function inPatchOrder(
   patch: readonly unknown[],
   idOf: (item: unknown) => unknown,
 ): unknown[] {
-  const rank = (item: unknown) => patch.findIndex((wanted) => equal(idOf(wanted), idOf(item)))
+  const rank = (item: unknown) => patch.findIndex((wanted) => isJsonEqual(idOf(wanted), idOf(item)))
   const named = [...kept.filter((item) => rank(item) >= 0), ...added].sort((a, b) => rank(a) - rank(b))
   const others = kept.filter((item) => rank(item) < 0)
   const positionOf = (item: unknown) => kept.indexOf(item)
@@ -157,26 +157,26 @@ function inPatchOrder(
   return [...result, ...others.slice(next)]
 }
 
-function reorder(schema: Schema | undefined, target: JsonObject, field: string, order: unknown): void {
-  const list = get(target, field)
+function reorder(schema: OpenApiSchema | undefined, target: JsonObject, field: string, order: unknown): void {
+  const list = getField(target, field)
   if (!Array.isArray(list) || !Array.isArray(order)) return
-  const { key } = listRule(fieldSchema(schema, field), field, schema)
-  const idOf = (item: unknown) => (key !== undefined && isObject(item) ? get(item, key) : item)
-  set(target, field, inPatchOrder(list, [], order, idOf))
+  const { key } = listRule(getFieldSchema(schema, field), field, schema)
+  const idOf = (item: unknown) => (key !== undefined && isObject(item) ? getField(item, key) : item)
+  setField(target, field, inPatchOrder(list, [], order, idOf))
 }
 
 function withoutDirectives(value: JsonObject): JsonObject {
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     if (key.startsWith("$") || item === null) continue
-    if (isObject(item)) set(result, key, withoutDirectives(item))
+    if (isObject(item)) setField(result, key, withoutDirectives(item))
     else if (Array.isArray(item)) {
-      set(
+      setField(
         result,
         key,
-        item.map((entry: unknown) => (isObject(entry) ? withoutDirectives(entry) : copy(entry))),
+        item.map((entry: unknown) => (isObject(entry) ? withoutDirectives(entry) : cloneJson(entry))),
       )
-    } else set(result, key, item)
+    } else setField(result, key, item)
   }
   return result
 }

@@ -1,9 +1,9 @@
 import { isIP } from "node:net"
 import { Environment, type ParseResult } from "@marcbachmann/cel-js"
 import { addToCache } from "../cache.ts"
-import type { Schema, ValidationRule } from "../definition.ts"
-import { type StatusCause, get, isObject } from "../object.ts"
-import { fieldSchema } from "./shape.ts"
+import type { OpenApiSchema, ValidationRule } from "../definition.ts"
+import { type StatusCause, getField, isObject } from "../object.ts"
+import { getFieldSchema } from "./shape.ts"
 
 const MAX_CAUSES = 100
 
@@ -21,13 +21,24 @@ const compiled = new Map<string, Compiled>()
 /**
  * Evaluates the `x-kubernetes-validations` of a schema, recursively. Rules that use `oldSelf` run only if there is an old value.
  */
-export function checkRules(schema: Schema | undefined, value: unknown, old: unknown, path: string): StatusCause[] {
+export function checkCelRules(
+  schema: OpenApiSchema | undefined,
+  value: unknown,
+  old: unknown,
+  path: string,
+): StatusCause[] {
   const causes: StatusCause[] = []
   visit(schema, value, old, path, causes)
   return causes
 }
 
-function visit(schema: Schema | undefined, value: unknown, old: unknown, path: string, out: StatusCause[]): void {
+function visit(
+  schema: OpenApiSchema | undefined,
+  value: unknown,
+  old: unknown,
+  path: string,
+  out: StatusCause[],
+): void {
   if (schema === undefined || value === undefined || value === null || out.length >= MAX_CAUSES) return
   for (const rule of schema["x-kubernetes-validations"] ?? []) checkRule(rule, schema, value, old, path, out)
   if (Array.isArray(value)) {
@@ -36,8 +47,8 @@ function visit(schema: Schema | undefined, value: unknown, old: unknown, path: s
       visit(schema.items, item, counterpart(keys, item, old), `${path}[${i}]`, out)
   } else if (isObject(value)) {
     for (const key of Object.keys(value)) {
-      const before = isObject(old) ? get(old, key) : undefined
-      visit(fieldSchema(schema, key), get(value, key), before, path === "" ? key : `${path}.${key}`, out)
+      const before = isObject(old) ? getField(old, key) : undefined
+      visit(getFieldSchema(schema, key), getField(value, key), before, path === "" ? key : `${path}.${key}`, out)
     }
   }
 }
@@ -45,12 +56,12 @@ function visit(schema: Schema | undefined, value: unknown, old: unknown, path: s
 /** Finds the old version of a list item by its keys. Items of unkeyed lists cannot be correlated. */
 function counterpart(keys: readonly string[], item: unknown, old: unknown): unknown {
   if (keys.length === 0 || !Array.isArray(old) || !isObject(item)) return undefined
-  return old.find((before) => isObject(before) && keys.every((key) => get(before, key) === get(item, key)))
+  return old.find((before) => isObject(before) && keys.every((key) => getField(before, key) === getField(item, key)))
 }
 
 function checkRule(
   rule: ValidationRule,
-  schema: Schema,
+  schema: OpenApiSchema,
   value: unknown,
   old: unknown,
   path: string,
@@ -112,7 +123,7 @@ function toCel(value: unknown): unknown {
 }
 
 /** Returns true if the schema contains a CEL rule at any depth. */
-export function hasRules(schema: Schema | undefined): boolean {
+export function hasCelRules(schema: OpenApiSchema | undefined): boolean {
   if (schema === undefined) return false
   if ((schema["x-kubernetes-validations"] ?? []).length > 0) return true
   const { properties = {}, items, additionalProperties } = schema
@@ -121,5 +132,5 @@ export function hasRules(schema: Schema | undefined): boolean {
     items,
     typeof additionalProperties === "object" ? additionalProperties : undefined,
   ]
-  return below.some(hasRules)
+  return below.some(hasCelRules)
 }

@@ -1,25 +1,25 @@
-import type { Schema } from "../definition.ts"
-import { get, isObject } from "../object.ts"
-import { typeFits } from "./validate.ts"
-import { fieldSchema } from "./shape.ts"
+import type { OpenApiSchema } from "../definition.ts"
+import { getField, isObject } from "../object.ts"
+import { matchesSchemaType } from "./validate.ts"
+import { getFieldSchema } from "./shape.ts"
 
 /**
  * Returns Go's decoding error for the first field of a wrong type, or undefined. For built-in kinds, this is a 400 and
  * not a 422.
  */
-export function findTypeError(schema: Schema | undefined, value: unknown, path: string): string | undefined {
+export function findTypeError(schema: OpenApiSchema | undefined, value: unknown, path: string): string | undefined {
   if (schema === undefined || value === null || value === undefined) return undefined
-  if (!typeFits(schema, value)) {
+  if (!matchesSchemaType(schema, value)) {
     return `json: cannot unmarshal ${goName(value)} into Go struct field ${path} of type ${goType(schema)}`
   }
   if (Array.isArray(value)) return firstTypeError(value.map((item) => [schema.items, item, path] as const))
   if (!isObject(value)) return undefined
   return firstTypeError(
-    Object.keys(value).map((key) => [fieldSchema(schema, key), get(value, key), `${path}.${key}`] as const),
+    Object.keys(value).map((key) => [getFieldSchema(schema, key), getField(value, key), `${path}.${key}`] as const),
   )
 }
 
-function firstTypeError(parts: readonly (readonly [Schema | undefined, unknown, string])[]): string | undefined {
+function firstTypeError(parts: readonly (readonly [OpenApiSchema | undefined, unknown, string])[]): string | undefined {
   for (const [schema, value, path] of parts) {
     const error = findTypeError(schema, value, path)
     if (error !== undefined) return error
@@ -35,7 +35,7 @@ function goName(value: unknown): string {
 
 const scalars: Readonly<Record<string, string>> = { integer: "int32", boolean: "bool" }
 
-function goType(schema: Schema): string {
+function goType(schema: OpenApiSchema): string {
   const { type = "interface {}", items, additionalProperties } = schema
   if (type === "array") return `[]${items === undefined ? "interface {}" : goType(items)}`
   if (type !== "object") return scalars[type] ?? type

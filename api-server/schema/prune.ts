@@ -1,32 +1,37 @@
-import type { Schema } from "../definition.ts"
-import { get, isObject, type JsonObject, set } from "../object.ts"
-import { fieldSchema } from "./shape.ts"
+import type { OpenApiSchema } from "../definition.ts"
+import { getField, isObject, type JsonObject, setField } from "../object.ts"
+import { getFieldSchema } from "./shape.ts"
 
 /** Returns the value without the fields that its schema does not declare, and adds their paths to `unknown`. */
-export function prune(schema: Schema | undefined, value: unknown, path: string, unknown: string[]): unknown {
+export function pruneUnknownFields(
+  schema: OpenApiSchema | undefined,
+  value: unknown,
+  path: string,
+  unknown: string[],
+): unknown {
   if (schema === undefined) return value
   if (Array.isArray(value)) {
-    return value.map((item: unknown, i) => prune(schema.items, item, `${path}[${i}]`, unknown))
+    return value.map((item: unknown, i) => pruneUnknownFields(schema.items, item, `${path}[${i}]`, unknown))
   }
   if (!isObject(value)) return value
   const open = schema["x-kubernetes-preserve-unknown-fields"] === true || schema.additionalProperties === true
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
-    const below = fieldSchema(schema, key)
+    const below = getFieldSchema(schema, key)
     const here = path === "" ? key : `${path}.${key}`
-    if (below !== undefined) set(result, key, prune(below, item, here, unknown))
-    else if (open || embedded(schema, key)) set(result, key, item)
+    if (below !== undefined) setField(result, key, pruneUnknownFields(below, item, here, unknown))
+    else if (open || embedded(schema, key)) setField(result, key, item)
     else unknown.push(here)
   }
   return result
 }
 
-function embedded(schema: Schema, key: string): boolean {
+function embedded(schema: OpenApiSchema, key: string): boolean {
   return schema["x-kubernetes-embedded-resource"] === true && ["apiVersion", "kind", "metadata"].includes(key)
 }
 
 /** Applies defaults in place. A null in a non-nullable field is replaced by the default, if there is one. */
-export function fillDefaults(schema: Schema | undefined, value: unknown): void {
+export function fillDefaults(schema: OpenApiSchema | undefined, value: unknown): void {
   if (schema === undefined) return
   if (Array.isArray(value)) {
     for (const item of value) fillDefaults(schema.items, item)
@@ -34,10 +39,10 @@ export function fillDefaults(schema: Schema | undefined, value: unknown): void {
   }
   if (!isObject(value)) return
   for (const [key, below] of Object.entries(schema.properties ?? {})) {
-    const present = get(value, key)
+    const present = getField(value, key)
     const absent = present === undefined || (present === null && below.nullable !== true)
-    if (absent && below.default !== undefined) set(value, key, structuredClone(below.default))
-    fillDefaults(below, get(value, key))
+    if (absent && below.default !== undefined) setField(value, key, structuredClone(below.default))
+    fillDefaults(below, getField(value, key))
   }
   if (typeof schema.additionalProperties === "object") {
     for (const [key, item] of Object.entries(value)) {
@@ -47,17 +52,17 @@ export function fillDefaults(schema: Schema | undefined, value: unknown): void {
 }
 
 /** Drops nulls and zero values, as Go's `omitempty` does. Nullable fields are pointers in Go and keep their zero values. */
-export function dropZeros(schema: Schema | undefined, value: unknown): unknown {
-  if (Array.isArray(value)) return value.map((item: unknown) => dropZeros(schema?.items, item))
+export function dropZeroValues(schema: OpenApiSchema | undefined, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map((item: unknown) => dropZeroValues(schema?.items, item))
   if (!isObject(value)) return value
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
-    const below = fieldSchema(schema, key)
+    const below = getFieldSchema(schema, key)
     const declared = schema?.properties !== undefined && Object.hasOwn(schema.properties, key)
-    const left = dropZeros(below, item)
+    const left = dropZeroValues(below, item)
     if (left === null || left === undefined) continue
     if (declared && below?.nullable !== true && isZero(left)) continue
-    set(result, key, left)
+    setField(result, key, left)
   }
   return result
 }

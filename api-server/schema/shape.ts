@@ -1,18 +1,18 @@
 import { stringifyExactJson } from "../../common/exact-json.ts"
-import type { Schema } from "../definition.ts"
-import { get, isObject, type JsonObject } from "../object.ts"
+import type { OpenApiSchema } from "../definition.ts"
+import { getField, isObject, type JsonObject } from "../object.ts"
 
 /** Returns the schema of an object's field, from `properties` or `additionalProperties`. */
-export function fieldSchema(schema: Schema | undefined, field: string): Schema | undefined {
+export function getFieldSchema(schema: OpenApiSchema | undefined, field: string): OpenApiSchema | undefined {
   const { properties, additionalProperties } = schema ?? {}
   if (properties !== undefined && Object.hasOwn(properties, field)) return properties[field]
   return typeof additionalProperties === "object" ? additionalProperties : undefined
 }
 
-export type Shape = "map" | "set" | "keyed-list" | "atomic"
+export type MergeShape = "map" | "set" | "keyed-list" | "atomic"
 
 /** Returns how a value is merged and owned: field by field, item by item, or atomically. */
-export function shapeOf(schema: Schema | undefined, value: unknown): Shape {
+export function getMergeShape(schema: OpenApiSchema | undefined, value: unknown): MergeShape {
   if (isObject(value)) return schema?.["x-kubernetes-map-type"] === "atomic" ? "atomic" : "map"
   if (!Array.isArray(value)) return "atomic"
   const type = schema?.["x-kubernetes-list-type"]
@@ -21,24 +21,24 @@ export function shapeOf(schema: Schema | undefined, value: unknown): Shape {
 }
 
 /** Returns the path step of a list item, such as `k:{"port":80,"protocol":"TCP"}`. A missing key uses its default. */
-export function itemStep(schema: Schema | undefined, item: JsonObject): string {
+export function toItemPathElement(schema: OpenApiSchema | undefined, item: JsonObject): string {
   const keys: JsonObject = {}
   for (const key of [...(schema?.["x-kubernetes-list-map-keys"] ?? [])].sort()) {
-    const value = get(item, key) ?? fieldSchema(schema?.items, key)?.default
+    const value = getField(item, key) ?? getFieldSchema(schema?.items, key)?.default
     if (value !== undefined) keys[key] = value
   }
   return `k:${stringifyExactJson(keys)}`
 }
 
-export function valueStep(value: unknown): string {
+export function toValuePathElement(value: unknown): string {
   return `v:${stringifyExactJson(value)}`
 }
 
-const text: Schema = { type: "string" }
-const texts: Schema = { type: "object", additionalProperties: text }
+const text: OpenApiSchema = { type: "string" }
+const texts: OpenApiSchema = { type: "object", additionalProperties: text }
 
 /** The fields of ObjectMeta that are merged, owned or validated individually. */
-export const metadataSchema: Schema = {
+export const metadataSchema: OpenApiSchema = {
   type: "object",
   properties: {
     name: text,

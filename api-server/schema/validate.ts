@@ -1,25 +1,25 @@
 import { isIP } from "node:net"
 import { stringifyExactJson } from "../../common/exact-json.ts"
 import { addToCache } from "../cache.ts"
-import type { Schema } from "../definition.ts"
-import { type StatusCause, equal, get, isObject } from "../object.ts"
-import { duplicate, invalidValue, notSupported, required } from "../status.ts"
+import type { OpenApiSchema } from "../definition.ts"
+import { type StatusCause, isJsonEqual, getField, isObject } from "../object.ts"
+import { duplicateValue, invalidValue, unsupportedValue, requiredField } from "../status.ts"
 
 const MAX_CAUSES = 100
 const patterns = new Map<string, RegExp | undefined>()
 
 /** Checks a custom resource against its schema. The texts are those of a real API server. */
-export function validateAgainstSchema(schema: Schema | undefined, value: unknown, path: string): StatusCause[] {
+export function validateAgainstSchema(schema: OpenApiSchema | undefined, value: unknown, path: string): StatusCause[] {
   const causes: StatusCause[] = []
   check(schema, value, path, causes)
   return causes
 }
 
-function check(schema: Schema | undefined, value: unknown, path: string, out: StatusCause[]): void {
+function check(schema: OpenApiSchema | undefined, value: unknown, path: string, out: StatusCause[]): void {
   if (schema === undefined || value === undefined || out.length >= MAX_CAUSES) return
   if (value === null && schema.nullable === true) return
-  if (!typeFits(schema, value)) {
-    const got = typeName(value)
+  if (!matchesSchemaType(schema, value)) {
+    const got = getJsonTypeName(value)
     const wanted = schema["x-kubernetes-int-or-string"] === true ? "integer,string" : (schema.type ?? "")
     out.push({
       reason: "FieldValueTypeInvalid",
@@ -28,8 +28,8 @@ function check(schema: Schema | undefined, value: unknown, path: string, out: St
     })
     return
   }
-  if (schema.enum !== undefined && !schema.enum.some((allowed) => equal(allowed, value))) {
-    out.push(notSupported(path, value, schema.enum))
+  if (schema.enum !== undefined && !schema.enum.some((allowed) => isJsonEqual(allowed, value))) {
+    out.push(unsupportedValue(path, value, schema.enum))
   }
   if (typeof value === "string") checkText(schema, value, path, out)
   if (typeof value === "number" || typeof value === "bigint") checkNumber(schema, value, path, out)
@@ -38,7 +38,7 @@ function check(schema: Schema | undefined, value: unknown, path: string, out: St
   checkCombinations(schema, value, path, out)
 }
 
-export function typeName(value: unknown): string {
+export function getJsonTypeName(value: unknown): string {
   if (value === null) return "null"
   if (Array.isArray(value)) return "array"
   if (typeof value === "number") return Number.isInteger(value) ? "integer" : "number"
@@ -48,14 +48,14 @@ export function typeName(value: unknown): string {
 }
 
 /** Returns true if the value has the schema's type, or if the schema has no type. */
-export function typeFits(schema: Schema, value: unknown): boolean {
-  const type = typeName(value)
+export function matchesSchemaType(schema: OpenApiSchema, value: unknown): boolean {
+  const type = getJsonTypeName(value)
   if (schema["x-kubernetes-int-or-string"] === true) return type === "integer" || type === "string"
   if (schema.type === undefined || schema.type === "") return true
   return schema.type === type || (schema.type === "number" && type === "integer")
 }
 
-function checkText(schema: Schema, value: string, path: string, out: StatusCause[]): void {
+function checkText(schema: OpenApiSchema, value: string, path: string, out: StatusCause[]): void {
   const length = Array.from(value).length
   const { minLength, maxLength, pattern, format } = schema
   if (maxLength !== undefined && length > maxLength) {
@@ -99,7 +99,7 @@ function compiled(pattern: string): RegExp | undefined {
 const isMultiple = (value: number | bigint, of: number): boolean =>
   typeof value === "bigint" && Number.isSafeInteger(of) ? value % BigInt(of) === 0n : Number(value) % of === 0
 
-function checkNumber(schema: Schema, value: number | bigint, path: string, out: StatusCause[]): void {
+function checkNumber(schema: OpenApiSchema, value: number | bigint, path: string, out: StatusCause[]): void {
   const { minimum, maximum, exclusiveMinimum, exclusiveMaximum, multipleOf, format } = schema
   if (minimum !== undefined && (exclusiveMinimum === true ? value <= minimum : value < minimum)) {
     const bound = exclusiveMinimum === true ? "greater than" : "greater than or equal to"
@@ -117,7 +117,7 @@ function checkNumber(schema: Schema, value: number | bigint, path: string, out: 
   }
 }
 
-function checkList(schema: Schema, value: readonly unknown[], path: string, out: StatusCause[]): void {
+function checkList(schema: OpenApiSchema, value: readonly unknown[], path: string, out: StatusCause[]): void {
   const { minItems, maxItems, uniqueItems } = schema
   if (minItems !== undefined && value.length < minItems) {
     out.push(invalidValue(path, value.length, `${path} in body should have at least ${minItems} items`))
@@ -131,7 +131,7 @@ function checkList(schema: Schema, value: readonly unknown[], path: string, out:
   const keys = schema["x-kubernetes-list-map-keys"]
   const identity = (item: unknown): unknown => {
     if (type !== "map" || keys === undefined || !isObject(item)) return item
-    const entries = keys.map((key) => [key, get(item, key) ?? schema.items?.properties?.[key]?.default])
+    const entries = keys.map((key) => [key, getField(item, key) ?? schema.items?.properties?.[key]?.default])
     return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
   }
   if (type !== "set" && type !== "map" && uniqueItems !== true) return
@@ -139,13 +139,18 @@ function checkList(schema: Schema, value: readonly unknown[], path: string, out:
   for (const [i, item] of value.entries()) {
     const id = identity(item)
     const text = stringifyExactJson(id)
-    if (seen.has(text)) out.push(duplicate(`${path}[${i}]`, id))
+    if (seen.has(text)) out.push(duplicateValue(`${path}[${i}]`, id))
     seen.add(text)
     if (out.length >= MAX_CAUSES) return
   }
 }
 
-function checkMap(schema: Schema, value: Readonly<Record<string, unknown>>, path: string, out: StatusCause[]): void {
+function checkMap(
+  schema: OpenApiSchema,
+  value: Readonly<Record<string, unknown>>,
+  path: string,
+  out: StatusCause[],
+): void {
   const { minProperties, maxProperties, properties, additionalProperties } = schema
   const below = (key: string) => (path === "" ? key : `${path}.${key}`)
   const size = Object.keys(value).length
@@ -156,15 +161,15 @@ function checkMap(schema: Schema, value: Readonly<Record<string, unknown>>, path
     const text = `Too many: ${size}: must have at most ${maxProperties} items`
     out.push({ reason: "FieldValueTooMany", message: text, field: path })
   }
-  for (const key of schema.required ?? []) if (get(value, key) === undefined) out.push(required(below(key)))
+  for (const key of schema.required ?? []) if (getField(value, key) === undefined) out.push(requiredField(below(key)))
   for (const [key, item] of Object.entries(value)) {
     if (properties !== undefined && Object.hasOwn(properties, key)) check(properties[key], item, below(key), out)
     else if (typeof additionalProperties === "object") check(additionalProperties, item, below(key), out)
   }
 }
 
-function checkCombinations(schema: Schema, value: unknown, path: string, out: StatusCause[]): void {
-  const fits = (part: Schema) => validateAgainstSchema(part, value, path).length === 0
+function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, out: StatusCause[]): void {
+  const fits = (part: OpenApiSchema) => validateAgainstSchema(part, value, path).length === 0
   for (const part of schema.allOf ?? []) check(part, value, path, out)
   if (schema.anyOf !== undefined && !schema.anyOf.some(fits)) {
     out.push(invalidValue(path, "", `"${path}" must validate at least one schema (anyOf)`))

@@ -5,10 +5,10 @@ import type { GossipThreadConfig } from "../../daemon/threads/gossip.ts"
 import { speakerActor } from "../../actors/speaker.ts"
 import type { BgpCommand } from "../../actors/session/messages.ts"
 import { nodeMetaVersion } from "../../cluster/node-meta.ts"
-import { descriptorTable } from "../../io/descriptors.ts"
-import { layout } from "../../lab/layout.ts"
+import { createDescriptorTable } from "../../io/descriptors.ts"
+import { createLabLayout } from "../../lab/layout.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
-import { realEnvironment } from "../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { startSystem } from "../../supervision/system.ts"
 import { ip, node } from "../../test/support/announcer/facts.ts"
 import { pods, put } from "../../test/support/speaker/harness.ts"
@@ -17,7 +17,7 @@ import { MemoryClusterApi } from "../../test/support/memory-cluster-api.ts"
 import { addressesLedBy, network } from "./plan.ts"
 
 const [name = "", count = "1"] = process.argv.slice(2)
-const { nodes } = layout("addresses", 3)
+const { nodes } = createLabLayout("addresses", 3)
 const address = nodes.find((each) => each.name === name)?.address ?? ""
 const cluster = new MemoryClusterApi()
 for (const each of nodes) cluster.putNode(node(each.name, { internalIPs: [ip(each.address)] }))
@@ -45,8 +45,12 @@ const gossip: GossipThreadConfig = {
   silentUntilPeers: true,
   nodeMeta: { version: nodeMetaVersion, macs: [] },
 }
-const layer2: Layer2ThreadConfig = { logLevel: "error", descriptors: descriptorTable(), excludeInterfaces: "^lo$" }
-startSystem({ name, environment: realEnvironment(), log }).spawn({
+const layer2: Layer2ThreadConfig = {
+  logLevel: "error",
+  descriptors: createDescriptorTable(),
+  excludeInterfaces: "^lo$",
+}
+startSystem({ name, environment: createRealEnvironment(), log }).spawn({
   id: "speaker",
   actor: speakerActor,
   config: {

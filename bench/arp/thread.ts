@@ -1,10 +1,10 @@
 // The layer 2 thread, wired as in the speaker.
 import { type Layer2Config, type Layer2Message, layer2Actor } from "../../actors/layer2/layer2.ts"
 import type { Layer2State } from "../../actors/layer2/state.ts"
-import { packetPort } from "../../io/packet-port.ts"
+import { createPacketPort } from "../../io/packet-port.ts"
 import { createRawLoop } from "../../io/raw-loop.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { realEnvironment } from "../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 
 const quiet: Log = { debug: () => {}, info: () => {}, warn: console.error, error: console.error }
@@ -12,7 +12,7 @@ const quiet: Log = { debug: () => {}, info: () => {}, warn: console.error, error
 serveThread<Layer2Config & { readonly descriptors: SharedArrayBuffer }, Layer2State, Layer2Message>(layer2Actor, {
   environment({ descriptors }) {
     const loop = createRawLoop(descriptors)
-    return realEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: packetPort(loop) })
+    return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: createPacketPort(loop) })
   },
   log: () => quiet,
 })

@@ -6,8 +6,8 @@ import { until } from "../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { withParentDeathSignal, killAndWait } from "../../dev-cluster/process.ts"
-import { type RequestResult, hasReusedPort, steadyClient } from "../../dev-cluster/steady-client.ts"
-import { speakersReady } from "../../dev-cluster/troupe.ts"
+import { type RequestResult, hasReusedPort, startSteadyClient } from "../../dev-cluster/steady-client.ts"
+import { waitForSpeakers } from "../../dev-cluster/troupe.ts"
 import { loseExclusively } from "./exclusive.ts"
 
 export interface NodeLoss {
@@ -49,7 +49,7 @@ export async function lose(
 ): Promise<{ readonly loss: NodeLoss; readonly outcomes: readonly NodeLossResult[] }> {
   for (const ip of ips) await forgetConnections(cluster, ip)
   const pods = watchPods(cluster)
-  const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
+  const clients = ips.map((ip) => startSteadyClient(cluster.layout.client.namespace, ip))
   try {
     await setTimeout(settledMs)
     const loss = await choose()
@@ -71,7 +71,7 @@ export async function lose(
 /** Restores the node and waits until the cluster has recovered. The Pods of all nodes must be behind `ip`. */
 export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip: string): Promise<void> {
   await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
-  await speakersReady(cluster)
+  await waitForSpeakers(cluster)
   await proxiesFollow(cluster)
   await waitForAllBackends(cluster, ip)
 }

@@ -1,6 +1,6 @@
 // Finds and moves the roles of a stacked cluster, so that a run decides what fails together with the node.
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { apiPort, shellOn } from "../../dev-cluster/stacked.ts"
+import { apiPort, runShellOnHost } from "../../dev-cluster/stacked.ts"
 import type { Host } from "../../lab/layout.ts"
 import { until } from "../../lab/wait.ts"
 
@@ -18,7 +18,7 @@ async function holderOf(cluster: DevCluster, lease: readonly string[]): Promise<
 }
 
 const etcdctl = ({ layout }: DevCluster, command: string) =>
-  shellOn(
+  runShellOnHost(
     layout.controlPlane,
     `etcdctl --endpoints=${layout.nodes.map(({ address }) => `${address}:2379`).join(",")} ${command}`,
   )
@@ -63,7 +63,10 @@ export async function moveManagerAway(cluster: DevCluster, from: readonly Host[]
 
 /** Returns, for each connection of a daemon on this host, the address of the API server that kube-proxy chose. */
 export async function apiServersOf(host: Host): Promise<readonly string[]> {
-  const entries = await shellOn(host, `conntrack --dump --proto tcp --state ESTABLISHED --orig-dst ${apiService}`)
+  const entries = await runShellOnHost(
+    host,
+    `conntrack --dump --proto tcp --state ESTABLISHED --orig-dst ${apiService}`,
+  )
   return [...entries.matchAll(/dport=443 src=(\S+)/g)].map(([, address = ""]) => address)
 }
 
@@ -73,9 +76,9 @@ export async function pinApiServer(host: Host, server: Host): Promise<() => Prom
   const chains = ["output", "prerouting"].map(
     (hook) => `chain ${hook} { type nat hook ${hook} priority -110; ${rule}; };`,
   )
-  await shellOn(host, `nft 'add table ip pin; flush table ip pin; table ip pin { ${chains.join(" ")} }'`)
+  await runShellOnHost(host, `nft 'add table ip pin; flush table ip pin; table ip pin { ${chains.join(" ")} }'`)
   for (const other of new Set(await apiServersOf(host)))
     if (other !== server.address)
-      await shellOn(host, `conntrack --delete --orig-dst ${apiService} --reply-src ${other} || true`)
-  return () => shellOn(host, "nft delete table ip pin")
+      await runShellOnHost(host, `conntrack --delete --orig-dst ${apiService} --reply-src ${other} || true`)
+  return () => runShellOnHost(host, "nft delete table ip pin")
 }

@@ -3,7 +3,7 @@ import type { GossipConfig } from "../../cluster/gossip-config.ts"
 import type { GossipCommand } from "../../cluster/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
 import { simulate } from "../../supervision/simulator/environment.ts"
-import { refTo, startSystem } from "../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../supervision/system.ts"
 import type { Environment } from "../../supervision/environment.ts"
 import type { RingMeasurement } from "./ring.ts"
 
@@ -35,7 +35,7 @@ export async function simulatedRing(size: number, seconds: number): Promise<Ring
     }
     system.spawn({ id: "gossip", actor: gossipActor, config })
     await sim.runFor(5)
-    if (i > 0) system.send(refTo<GossipCommand>("/gossip"), { kind: "peers", addresses: [address(0)] })
+    if (i > 0) system.send(createActorRef<GossipCommand>("/gossip"), { kind: "peers", addresses: [address(0)] })
   }
   await sim.runFor(30_000)
   const before = { bytes, packets }

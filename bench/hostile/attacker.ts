@@ -3,12 +3,12 @@
 import dgram from "node:dgram"
 import net from "node:net"
 import tls from "node:tls"
-import { packetPort } from "../../io/packet-port.ts"
+import { createPacketPort } from "../../io/packet-port.ts"
 import { createRawLoop } from "../../io/raw-loop.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { encodeMessage } from "../../protocols/memberlist/message.ts"
 import { versionBytes } from "../../protocols/memberlist/numbers.ts"
-import { unsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
+import { buildUnsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
 import { encodeCompound, encodeCompressed } from "../../protocols/memberlist/wrapping.ts"
 
 const [kind = "", address = "", portText = "", secondsText = "", ...more] = process.argv.slice(2)
@@ -50,7 +50,7 @@ async function datagrams(perSecond: number, packets: readonly Uint8Array[]): Pro
 /** Sends 2,000 ARP claims for the address per second, each with a different MAC. */
 async function forgedClaims(text: string): Promise<void> {
   const claimed = parseIp(text)
-  const packets = packetPort(createRawLoop())
+  const packets = createPacketPort(createRawLoop())
   const links = packets.interfaces()
   const link = links.ok ? links.value.find(({ name }) => name === "eth0") : undefined
   if (claimed === undefined || link === undefined) throw new Error(`nothing to claim: ${text}`)
@@ -59,7 +59,7 @@ async function forgedClaims(text: string): Promise<void> {
   if (!opened.ok) throw new Error(opened.error.message)
   for (let i = 0; lasts(); await pause(10))
     for (const end = i + 20; i < end; i++)
-      opened.value.send(unsolicitedFrame(Uint8Array.of(2, 0, 0, 9, (i >> 8) & 255, i & 255), claimed))
+      opened.value.send(buildUnsolicitedFrame(Uint8Array.of(2, 0, 0, 9, (i >> 8) & 255, i & 255), claimed))
 }
 
 /** Returns an encrypted stream frame of the given size without its last octet. */

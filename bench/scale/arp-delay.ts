@@ -1,12 +1,12 @@
 // `arp-delay.ts INTERFACE ADDRESS SECONDS`: sends an ARP request every 20 ms, and prints the longest wait for a reply in ms.
-import { packetPort } from "../../io/packet-port.ts"
+import { createPacketPort } from "../../io/packet-port.ts"
 import { createRawLoop } from "../../io/raw-loop.ts"
-import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 const [name, address = "", seconds] = process.argv.slice(2)
 const loop = createRawLoop()
-const port = packetPort(loop)
+const port = createPacketPort(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined
 const target = parseIp(address)
@@ -29,7 +29,7 @@ const socket = port.open(
   },
 )
 if (!socket.ok) throw new Error(socket.error.message)
-const request = arpRequestFrame({
+const request = buildArpRequestFrame({
   mac: link.mac,
   senderIp: parseIp(link.addresses[0]?.address ?? ""),
   target,

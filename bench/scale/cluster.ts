@@ -4,9 +4,9 @@ import { dirname, join } from "node:path"
 import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
 import type { ApiRequest } from "../../kubernetes/client/cluster.ts"
 import { loadCluster } from "../../kubernetes/client/load.ts"
-import { definitions } from "../../kubernetes/resources/definitions.ts"
-import { collectionPath, type KubeObject } from "../../lab/kube.ts"
-import { layer2Pool, namespace, service, systemNamespace } from "../../lab/objects.ts"
+import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
+import { getCollectionPath, type LabObject } from "../../lab/kube.ts"
+import { buildLayer2Pool, buildNamespace, buildService, systemNamespace } from "../../lab/objects.ts"
 import { until } from "../../lab/wait.ts"
 import { putObjects } from "./etcd.ts"
 
@@ -46,30 +46,30 @@ export async function startBenchCluster() {
     )
   }
   const post = (path: string, body: unknown) => request({ verb: "create", path, body })
-  const create = (object: KubeObject) =>
-    post(collectionPath({ ...object, namespace: object.metadata.namespace }), object)
+  const create = (object: LabObject) =>
+    post(getCollectionPath({ ...object, namespace: object.metadata.namespace }), object)
   const patch = (path: string, body: unknown) =>
     request({ verb: "patch", path, body, contentType: "application/merge-patch+json" })
 
-  for (const definition of definitions) {
+  for (const definition of customResourceDefinitions) {
     await post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
       ...definition,
       spec: { ...definition.spec, conversion: { strategy: "None" } },
     })
   }
-  await create(namespace(systemNamespace))
+  await create(buildNamespace(systemNamespace))
   await post(`/api/v1/namespaces/${systemNamespace}/serviceaccounts`, { metadata: { name: "default" } })
-  for (const object of layer2Pool("bench", ["198.18.0.0/16"])) await create(object)
+  for (const object of buildLayer2Pool("bench", ["198.18.0.0/16"])) await create(object)
 
   const etcdSocket = join(dirname(server.kubeconfig), "etcd.sock:0")
-  const pathOf = (object: KubeObject) =>
-    `${collectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
+  const pathOf = (object: LabObject) =>
+    `${getCollectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
   /** The first object exists already. The others are stored with the defaults and managed fields that the server gave it. */
-  async function storeCopies(prefix: string, [first, ...others]: readonly KubeObject[]): Promise<void> {
+  async function storeCopies(prefix: string, [first, ...others]: readonly LabObject[]): Promise<void> {
     if (first === undefined) return
     const answer = await client.request({ verb: "get", path: pathOf(first), resource: "bench" })
     if (!answer.ok) throw new Error(answer.error.message)
-    const stored = answer.value as KubeObject
+    const stored = answer.value as LabObject
     await putObjects(
       etcdSocket,
       prefix,
@@ -134,8 +134,8 @@ type ServiceType = "LoadBalancer" | "ClusterIP"
 const nameOf = (index: number): string => `service-${index}`
 const clusterIpOf = (index: number): string => `10.96.${32 + (index >> 7)}.${1 + (index & 127)}`
 
-const serviceObject = (index: number, type: ServiceType, onlyOn?: number): KubeObject => ({
-  ...service(nameOf(index)),
+const serviceObject = (index: number, type: ServiceType, onlyOn?: number): LabObject => ({
+  ...buildService(nameOf(index)),
   spec: {
     type,
     selector: { app: nameOf(index) },
@@ -164,7 +164,7 @@ const ipAddressObject = (index: number) => ({
   spec: { parentRef: { group: "", resource: "services", namespace: "default", name: nameOf(index) } },
 })
 
-const sliceObject = (index: number, onlyOn?: number): KubeObject => ({
+const sliceObject = (index: number, onlyOn?: number): LabObject => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
   metadata: { name: nameOf(index), namespace: "default", labels: { "kubernetes.io/service-name": nameOf(index) } },
@@ -187,7 +187,7 @@ const images = Array.from({ length: 30 }, (_, i) => ({
   sizeBytes: 50_000_000 + i,
 }))
 
-const nodeObject = (index: number): KubeObject => ({
+const nodeObject = (index: number): LabObject => ({
   apiVersion: "v1",
   kind: "Node",
   metadata: {

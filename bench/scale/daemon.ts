@@ -23,13 +23,13 @@ export interface Program {
 
 async function writeBundle(project: string, directory: string): Promise<void> {
   const image = (await import(path.join(project, "deploy/image/program.ts"))) as typeof imageProgram
-  for (const file of await image.bundle(project)) {
+  for (const file of await image.bundleProgram(project)) {
     if (!("content" in file)) continue
     fs.mkdirSync(path.dirname(path.join(directory, file.path)), { recursive: true })
     fs.writeFileSync(path.join(directory, file.path), file.content)
   }
   fs.symlinkSync(path.join(project, "node_modules"), path.join(directory, "node_modules"))
-  for (const file of image.programs()) {
+  for (const file of image.buildLauncherFiles()) {
     if ("content" in file)
       fs.writeFileSync(
         path.join(directory, file.path),

@@ -1,8 +1,8 @@
 import { unlessStopped } from "../../lab/wait.ts"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
-import { clusterMissing } from "../../dev-cluster/needs.ts"
-import { addService, application, configure } from "../../dev-cluster/troupe.ts"
+import { findMissingRequirements } from "../../dev-cluster/needs.ts"
+import { addClusterService, buildDemoDeployment, configureCluster } from "../../dev-cluster/troupe.ts"
 import { exitWithUsageError } from "./arguments.ts"
 
 interface Wanted {
@@ -19,7 +19,7 @@ export async function onClusters(
   { names, nodes = 3, stacked = false, needs }: Wanted,
   work: (clusters: readonly DevCluster[]) => Promise<unknown>,
 ): Promise<boolean> {
-  const missing = await clusterMissing(needs)
+  const missing = await findMissingRequirements(needs)
   if (missing !== undefined) exitWithUsageError(`it ${missing}`)
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
@@ -43,9 +43,9 @@ export const onCluster = (name: string, work: (cluster: DevCluster) => Promise<v
 
 /** Adds a Service with a Pod on each node. Returns its IPv4 address once all Pods have responded. Troupe must be installed. */
 export async function addWeb(cluster: DevCluster): Promise<string> {
-  await cluster.apply([application(cluster.layout.nodes.length)])
-  await configure(cluster)
-  const { ipv4 } = await addService(cluster, "web")
+  await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
+  await configureCluster(cluster)
+  const { ipv4 } = await addClusterService(cluster, "web")
   await waitForAllBackends(cluster, ipv4)
   return ipv4
 }

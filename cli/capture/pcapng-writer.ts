@@ -1,5 +1,5 @@
 import type { CapturedFrame } from "../../actors/capture/messages.ts"
-import { interfaceDescription, encodePacketBlock, sectionHeader } from "../../protocols/pcapng/blocks.ts"
+import { encodeInterfaceDescription, encodePacketBlock, encodeSectionHeader } from "../../protocols/pcapng/blocks.ts"
 
 /** Speakers truncate frames to this length. */
 const maxFrameBytes = 2048
@@ -16,7 +16,7 @@ export class PcapngWriter {
 
   constructor(write: (bytes: Uint8Array) => void) {
     this.#write = write
-    write(sectionHeader())
+    write(encodeSectionHeader())
   }
 
   /** Writes the frames in time order. */
@@ -30,7 +30,7 @@ export class PcapngWriter {
     if (known !== undefined) return known
     const number = this.#numbers.size
     this.#numbers.set(name, number)
-    this.#write(interfaceDescription(name, maxFrameBytes))
+    this.#write(encodeInterfaceDescription(name, maxFrameBytes))
     return number
   }
 }

@@ -1,5 +1,13 @@
-import { isObject, type JsonObject, listOf, numberOf, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
-import { finding, type MigrationFinding } from "../migrate/finding.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  asNumber,
+  getObjectAt,
+  asStringMap,
+  asString,
+} from "../../kubernetes/client/json.ts"
+import { createFinding, type MigrationFinding } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { checkEnvironment } from "../migrate/environment.ts"
 
@@ -23,45 +31,49 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
   const of = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
-    yield finding("first", `Kubernetes ${major}.${minor}`, `Troupe needs 1.${oldestMinor} or newer`)
+    yield createFinding("first", `Kubernetes ${major}.${minor}`, `Troupe needs 1.${oldestMinor} or newer`)
   if (forbidden.length > 0)
-    yield finding("first", "your rights", `You may not ${forbidden.join(", ")}. Install as a cluster administrator.`)
-  const level = textMap(
-    objectAt(
-      of("Namespace").find((one) => objectAt(one, "metadata")["name"] === installNamespace),
+    yield createFinding(
+      "first",
+      "your rights",
+      `You may not ${forbidden.join(", ")}. Install as a cluster administrator.`,
+    )
+  const level = asStringMap(
+    getObjectAt(
+      of("Namespace").find((one) => getObjectAt(one, "metadata")["name"] === installNamespace),
       "metadata",
     )["labels"],
   )[podSecurity]
   if (level !== undefined && level !== "privileged")
-    yield finding(
+    yield createFinding(
       "first",
       `Namespace ${installNamespace}`,
       `its Pod Security level is ${level}, and speakers need hostNetwork`,
       `kubectl label --overwrite namespace ${installNamespace} ${podSecurity}=privileged`,
     )
   for (const node of of("Node")) {
-    const { operatingSystem, architecture } = objectAt(node, "status", "nodeInfo")
-    const name = `Node ${textOf(objectAt(node, "metadata")["name"])}`
+    const { operatingSystem, architecture } = getObjectAt(node, "status", "nodeInfo")
+    const name = `Node ${asString(getObjectAt(node, "metadata")["name"])}`
     // Some API servers do not report nodeInfo.
     if (operatingSystem === undefined) continue
     if (operatingSystem === "linux" && (architecture === "amd64" || architecture === "arm64")) continue
-    yield finding(
+    yield createFinding(
       "different",
       name,
-      `The speaker does not support ${textOf(operatingSystem)} on ${textOf(architecture)}.`,
+      `The speaker does not support ${asString(operatingSystem)} on ${asString(architecture)}.`,
     )
   }
   const installed = detectInstallation(objects)
   if (installed !== undefined)
-    yield finding(
+    yield createFinding(
       "different",
       `a load balancer in ${installed.namespace}`,
       "MetalLB or Troupe is already installed. Check the migration first",
       "troupe migrate check",
     )
   yield* checkEnvironment(objects)
-  const daemons = of("DaemonSet").map((one) => textOf(objectAt(one, "metadata")["name"]))
-  const definitions = of("CustomResourceDefinition").map((one) => textOf(objectAt(one, "metadata")["name"]))
+  const daemons = of("DaemonSet").map((one) => asString(getObjectAt(one, "metadata")["name"]))
+  const definitions = of("CustomResourceDefinition").map((one) => asString(getObjectAt(one, "metadata")["name"]))
   const cni = daemons.includes("calico-node")
     ? "Calico"
     : daemons.includes("kube-router")
@@ -70,7 +82,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
         ? "Cilium"
         : undefined
   if (cni !== undefined)
-    yield finding(
+    yield createFinding(
       "different",
       cni,
       "if this CNI uses BGP, Troupe cannot peer with the same router from the same address. Layer 2 is not affected",
@@ -80,17 +92,17 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
 
 function* takenPorts(pods: readonly JsonObject[]): Iterable<MigrationFinding> {
   const takers = new Map<number, string>()
-  const hasEnded = (pod: JsonObject) => ["Succeeded", "Failed"].includes(textOf(objectAt(pod, "status")["phase"]))
+  const hasEnded = (pod: JsonObject) => ["Succeeded", "Failed"].includes(asString(getObjectAt(pod, "status")["phase"]))
   for (const pod of pods.filter((one) => !hasEnded(one))) {
-    const { hostNetwork, containers } = objectAt(pod, "spec")
-    const { namespace, name } = objectAt(pod, "metadata")
-    for (const port of listOf(containers)
+    const { hostNetwork, containers } = getObjectAt(pod, "spec")
+    const { namespace, name } = getObjectAt(pod, "metadata")
+    for (const port of asArray(containers)
       .filter(isObject)
-      .flatMap((one) => listOf(one["ports"]).filter(isObject))) {
-      const number = numberOf(port["hostPort"]) || (hostNetwork === true ? numberOf(port["containerPort"]) : 0)
-      if (ports.includes(number)) takers.set(number, `${textOf(namespace)}/${textOf(name)}`)
+      .flatMap((one) => asArray(one["ports"]).filter(isObject))) {
+      const number = asNumber(port["hostPort"]) || (hostNetwork === true ? asNumber(port["containerPort"]) : 0)
+      if (ports.includes(number)) takers.set(number, `${asString(namespace)}/${asString(name)}`)
     }
   }
   for (const [port, pod] of takers)
-    yield finding("first", `port ${port}`, `Pod ${pod} uses this host port, which the speaker needs`)
+    yield createFinding("first", `port ${port}`, `Pod ${pod} uses this host port, which the speaker needs`)
 }

@@ -6,7 +6,7 @@ export interface ArchivedCollection extends Collection {
 }
 
 /** Returns the collections that go into the archive. */
-export function archivedCollections(namespace: string): readonly ArchivedCollection[] {
+export function listArchivedCollections(namespace: string): readonly ArchivedCollection[] {
   const at = (
     apiVersion: string,
     resource: string,

@@ -84,19 +84,19 @@ export async function collectDaemon({ name, transports }: CollectTarget): Promis
 }
 
 /** Connects to a daemon's debug socket on this machine. */
-export const socketTransport = (socketPath: string): DebugTransport => ({
+export const createSocketTransport = (socketPath: string): DebugTransport => ({
   name: `debug socket ${socketPath}`,
   get: (path) => request({ socketPath, path }),
 })
 
 /** Connects directly to a daemon's health port. */
-export const tcpTransport = (host: string, port: number): DebugTransport => ({
+export const createTcpTransport = (host: string, port: number): DebugTransport => ({
   name: `${host}:${port}`,
   get: (path) => request({ host, port, path }),
 })
 
 /** Connects to a Pod's health port by port forwarding, which needs `create pods/portforward`. */
-export const portForwardTransport = (
+export const createPortForwardTransport = (
   cluster: Pick<Cluster, "forward">,
   namespace: string,
   pod: string,
@@ -117,7 +117,7 @@ export const portForwardTransport = (
 })
 
 /** Connects to a Pod's health port through the API server's proxy, which needs `get pods/proxy`. */
-export const proxyTransport = (
+export const createProxyTransport = (
   cluster: Pick<Cluster, "open">,
   namespace: string,
   pod: string,

@@ -1,13 +1,13 @@
-import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { describeExplanation } from "../commands/explain.ts"
-import { objectSet } from "../../admin/manifests/objects.ts"
+import { createObjectSet } from "../../admin/manifests/objects.ts"
 import { createExplainer, type ExplainOptions } from "../../admin/planning/explain.ts"
 
 /** Maximum number of Services to explain. */
 const limit = 200
 
 /** Returns the output of `troupe explain` for each LoadBalancer Service, starting with those without an address. */
-export function explanations(
+export function explainAllServices(
   all: readonly JsonObject[],
   options: ExplainOptions,
 ): {
@@ -15,11 +15,11 @@ export function explanations(
   readonly failures: readonly string[]
 } {
   const services = all
-    .filter((object) => object["kind"] === "Service" && objectAt(object, "spec")["type"] === "LoadBalancer")
+    .filter((object) => object["kind"] === "Service" && getObjectAt(object, "spec")["type"] === "LoadBalancer")
     .map((service) => {
-      const { namespace, name } = objectAt(service, "metadata")
-      const has = listOf(objectAt(service, "status", "loadBalancer")["ingress"]).length > 0
-      return { key: `${textOf(namespace)}/${textOf(name)}`, has }
+      const { namespace, name } = getObjectAt(service, "metadata")
+      const has = asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).length > 0
+      return { key: `${asString(namespace)}/${asString(name)}`, has }
     })
     .sort((a, b) => Number(a.has) - Number(b.has) || (a.key < b.key ? -1 : 1))
   const files: { name: string; content: string }[] = []
@@ -28,7 +28,7 @@ export function explanations(
     failures.push(`explain: ${services.length - limit} of ${services.length} Services are left out`)
   if (services.length === 0) return { files, failures }
   try {
-    const explain = createExplainer(objectSet(all, options.installNamespace), options)
+    const explain = createExplainer(createObjectSet(all, options.installNamespace), options)
     for (const { key } of services.slice(0, limit)) {
       const explanation = explain(key)
       if (explanation) files.push({ name: `${key}.txt`, content: `${describeExplanation(explanation)}\n` })

@@ -40,7 +40,7 @@ export interface LocalFile {
 }
 
 /** Yields this host's network state as files. `limitBytes` applies to each command's output. */
-export async function* localFiles(limitBytes: number): AsyncGenerator<LocalFile> {
+export async function* readLocalFiles(limitBytes: number): AsyncGenerator<LocalFile> {
   for (const [file, program, ...args] of commands) {
     try {
       const options = { maxBuffer: limitBytes, timeout: 30_000 }

@@ -1,11 +1,11 @@
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 
 /** Removes secrets from objects and texts by their position. Pure. */
 
 /** Called for each removed secret. `certain` is true if it came from a field for secrets that only administrators write. */
 export type SecretListener = (secret: string, certain: boolean) => void
 
-export const redacted = "<redacted>"
+export const redactedPlaceholder = "<redacted>"
 
 const sensitiveName = /passw|passphrase|secret|token|credential|api[-_.]?key|private[-_.]?key|authorization/i
 /** Suffixes of fields that refer to a secret without containing it. */
@@ -22,8 +22,8 @@ const publicKeys = new Set(["ca.crt", "tls.crt", "namespace", "username"])
 /** Returns a copy of the object without secrets and managedFields. */
 export function redactObject(object: JsonObject, found: SecretListener): JsonObject {
   const { apiVersion, kind: _kind, metadata: _metadata, ...rest } = object
-  const { managedFields: _, ...metadata } = objectAt(object, "metadata")
-  const kind = textOf(object["kind"])
+  const { managedFields: _, ...metadata } = getObjectAt(object, "metadata")
+  const kind = asString(object["kind"])
   if (kind !== "Secret" && kind !== "ConfigMap") {
     const walked = walk({ apiVersion, kind, metadata, ...rest }, found)
     return isObject(walked) ? walked : {}
@@ -36,10 +36,10 @@ export function redactObject(object: JsonObject, found: SecretListener): JsonObj
 
 function redactAnnotations(annotations: JsonObject, found: SecretListener): JsonObject {
   const entries = Object.entries(annotations).map(([key, value]): [string, unknown] => {
-    if (key === lastApplied) return [key, redactApplied(textOf(value), found)]
-    if (!isSecretName(key)) return [key, redactText(textOf(value), found)]
-    found(textOf(value), false)
-    return [key, redacted]
+    if (key === lastApplied) return [key, redactApplied(asString(value), found)]
+    if (!isSecretName(key)) return [key, redactText(asString(value), found)]
+    found(asString(value), false)
+    return [key, redactedPlaceholder]
   })
   return Object.fromEntries(entries)
 }
@@ -52,20 +52,20 @@ function redactApplied(text: string, found: SecretListener): string {
   } catch {
     // Unparsable text is removed completely.
   }
-  return redacted
+  return redactedPlaceholder
 }
 
 function withoutData(secret: JsonObject, found: SecretListener): JsonObject {
   const sized = (key: string, value: unknown, decoded: string): string => {
     const certain = !publicKeys.has(key)
-    if (certain) for (const text of [decoded, textOf(value)]) found(text, true)
+    if (certain) for (const text of [decoded, asString(value)]) found(text, true)
     return `<redacted, ${Buffer.byteLength(decoded)} bytes>`
   }
   const each = (values: unknown, decode: (value: string) => string) =>
     Object.fromEntries(
       Object.entries(isObject(values) ? values : {}).map(([key, value]) => [
         key,
-        sized(key, value, decode(textOf(value))),
+        sized(key, value, decode(asString(value))),
       ]),
     )
   return {
@@ -78,13 +78,13 @@ function withoutData(secret: JsonObject, found: SecretListener): JsonObject {
 function withTextsRedacted(map: JsonObject, found: SecretListener): JsonObject {
   const { data, binaryData } = map
   const texts = Object.entries(isObject(data) ? data : {}).map(([key, value]): [string, string] => {
-    if (!isSecretName(key)) return [key, redactText(textOf(value), found)]
-    found(textOf(value), true)
-    return [key, redacted]
+    if (!isSecretName(key)) return [key, redactText(asString(value), found)]
+    found(asString(value), true)
+    return [key, redactedPlaceholder]
   })
   const binary = Object.entries(isObject(binaryData) ? binaryData : {}).map(([key, value]): [string, string] => [
     key,
-    `<left out, ${Buffer.from(textOf(value), "base64").length} bytes>`,
+    `<left out, ${Buffer.from(asString(value), "base64").length} bytes>`,
   ])
   return {
     ...map,
@@ -95,10 +95,10 @@ function withTextsRedacted(map: JsonObject, found: SecretListener): JsonObject {
 
 /** Recursively redacts fields, environment variables and arguments with sensitive names, and free text. */
 function walk(value: unknown, found: SecretListener): unknown {
-  if (Array.isArray(value)) return listOf(value).map((item) => walk(item, found))
+  if (Array.isArray(value)) return asArray(value).map((item) => walk(item, found))
   if (typeof value === "string") return redactText(value, found)
   if (!isObject(value)) return value
-  const variable = textOf(value["name"])
+  const variable = asString(value["name"])
   const entries = Object.entries(value).map(([key, member]): [string, unknown] => {
     // This covers the object's own annotations and those of a Pod template.
     if (key === "annotations" && isObject(member)) return [key, redactAnnotations(member, found)]
@@ -106,7 +106,7 @@ function walk(value: unknown, found: SecretListener): unknown {
     const secret = key === "value" ? isSecretName(variable) : isSecretName(key)
     if (!secret || typeof member !== "string" || member === "") return [key, walk(member, found)]
     found(member, key === "password")
-    return [key, redacted]
+    return [key, redactedPlaceholder]
   })
   return Object.fromEntries(entries)
 }
@@ -115,17 +115,17 @@ function walk(value: unknown, found: SecretListener): unknown {
 function redactArguments(values: readonly unknown[], found: SecretListener): readonly string[] {
   let next = false
   return values.map((value) => {
-    const text = textOf(value)
+    const text = asString(value)
     if (next && !text.startsWith("-")) {
       next = false
       found(text, false)
-      return redacted
+      return redactedPlaceholder
     }
     const parts = /^--?([^=]+)(?:=(.*))?$/s.exec(text)
     next = parts !== null && parts[2] === undefined && isSecretName(parts[1] ?? "")
     if (parts?.[2] === undefined || !isSecretName(parts[1] ?? "")) return redactText(text, found)
     found(parts[2], false)
-    return `${text.slice(0, text.indexOf("="))}=${redacted}`
+    return `${text.slice(0, text.indexOf("="))}=${redactedPlaceholder}`
   })
 }
 
@@ -149,7 +149,7 @@ function redactTokens(text: string, found: SecretListener): string {
       const part = parts[i] ?? ""
       const at = part.startsWith("eyJ") ? 0 : part.indexOf("-eyJ") + 1
       const isToken = part.startsWith("eyJ", at) && part.length - at > 12 && Boolean(parts[i + 1])
-      kept.push(isToken ? `${part.slice(0, at)}${redacted}` : part)
+      kept.push(isToken ? `${part.slice(0, at)}${redactedPlaceholder}` : part)
       if (!isToken) continue
       found([part.slice(at), ...parts.slice(i + 1, i + 3)].join("."), false)
       i += 2
@@ -162,20 +162,20 @@ function redactTokens(text: string, found: SecretListener): string {
 export function redactText(text: string, found: SecretListener): string {
   const withoutKeys = text.replace(pem, (whole) => {
     found(whole, false)
-    return `-----${redacted} PRIVATE KEY-----`
+    return `-----${redactedPlaceholder} PRIVATE KEY-----`
   })
   return redactTokens(withoutKeys, found)
     .replace(bearer, (_, before: string, credential: string) => {
       found(credential, false)
-      return `${before}${redacted}`
+      return `${before}${redactedPlaceholder}`
     })
     .replace(userInfo, (_, before: string, credential: string) => {
       found(credential, false)
-      return `${before}${redacted}@`
+      return `${before}${redactedPlaceholder}@`
     })
     .replace(routerSecret, (_, before: string, secret: string) => {
       found(secret, false)
-      return `${before}${redacted}`
+      return `${before}${redactedPlaceholder}`
     })
     .replace(assigned, (whole: string, before: string, value: string) => {
       const bare = value.trim().replace(/^\\?["']|\\?["']$/g, "")
@@ -190,6 +190,6 @@ export function redactText(text: string, found: SecretListener): string {
           : bare,
         false,
       )
-      return lines ? `${before}${redacted}\n` : `${before}${value.replace(bare, () => redacted)}`
+      return lines ? `${before}${redactedPlaceholder}\n` : `${before}${value.replace(bare, () => redactedPlaceholder)}`
     })
 }

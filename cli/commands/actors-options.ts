@@ -1,16 +1,16 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterScoped, daemonOptions, outputOption, daemonSelectionHelp } from "../connect-options.ts"
+import { markClusterScoped, addDaemonOptions, createOutputOption, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe actors`. */
 export function addActorsCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  const actors = clusterScoped(daemonOptions(program.command("actors")))
+  const actors = markClusterScoped(addDaemonOptions(program.command("actors")))
     .description("Show the actor tree of each daemon")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`${daemonSelectionHelp}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (options) => exit(await (await import("./actors.ts")).actorsCommand(options)))
-  daemonOptions(actors.command("kill <path>"))
+  addDaemonOptions(actors.command("kill <path>"))
     .description("Crash the actor PATH or PROCESS:PATH (labs and tests only)")
     .action(async (path: string, _: unknown, command: TroupeCommand) =>
       exit(await (await import("./actors.ts")).killCommand(path, command.optsWithGlobals())),

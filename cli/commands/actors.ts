@@ -4,11 +4,11 @@ import { type ActorsResponse, fetchActorTree, killActor } from "../../admin/conn
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
-import type { Output } from "../connect-options.ts"
-import { isStructured, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface ActorsOptions extends DaemonOptions {
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 /**
@@ -27,7 +27,7 @@ export const actorsCommand = (options: ActorsOptions): Promise<number> =>
         silent.push(thrown.message)
       }
     }
-    if (isStructured(options.output)) printStructured(options.output, answers)
+    if (isStructuredOutput(options.output)) printStructured(options.output, answers)
     else
       for (const [name, { tree, counters }] of Object.entries(answers)) {
         const { actors, messages, restarts, deadLetters } = counters

@@ -1,11 +1,11 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterScoped, installationOptions } from "../connect-options.ts"
+import { markClusterScoped, addInstallationOptions } from "../connect-options.ts"
 
 /** Adds `troupe addresses export` and `troupe addresses import`. */
 export function addAddressesCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
-  clusterScoped(
-    installationOptions(addresses.command("export").description("Print all assigned and retained addresses")),
+  markClusterScoped(
+    addInstallationOptions(addresses.command("export").description("Print all assigned and retained addresses")),
     "refuse",
   )
     .notes(`
@@ -13,8 +13,8 @@ Also works in a cluster that runs MetalLB.
 
 Exit code: 0 exported; 1 the cluster could not be read.`)
     .action(async (options) => exit(await (await import("./addresses.ts")).exportCommand(options)))
-  clusterScoped(
-    installationOptions(addresses.command("import").description("Retain exported addresses for their Services")),
+  markClusterScoped(
+    addInstallationOptions(addresses.command("import").description("Retain exported addresses for their Services")),
     "refuse",
   )
     .requiredOption("-f, --filename <path>", "output of troupe addresses export, or - for standard input")

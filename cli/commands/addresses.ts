@@ -1,6 +1,6 @@
 import { exportAddresses, importAddresses } from "../../admin/addresses.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
-import { readSources } from "../../admin/manifests/sources.ts"
+import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -25,7 +25,7 @@ export async function exportCommand(options: AddressesOptions): Promise<number> 
  * @throws {UserError} if the file is invalid, or the cluster cannot be updated.
  */
 export async function importCommand(options: AddressesOptions & { readonly filename: string }): Promise<number> {
-  const [source] = await readSources([options.filename], false)
+  const [source] = await readManifestSources([options.filename], false)
   const { name, text } = source ?? { name: options.filename, text: "" }
   const { records, invalidLines } = parseRecords(text)
   if (invalidLines.length > 0)

@@ -1,10 +1,10 @@
-import { parseTarget } from "../../admin/connect/target.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
 import type { TroupeCommand } from "../command.ts"
-import { installationOptions, serviceOptions, daemonSelectionHelp } from "../connect-options.ts"
+import { addInstallationOptions, addServiceOptions, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe capture`. */
 export function addCaptureCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  serviceOptions(installationOptions(program.command("capture <target...>")))
+  addServiceOptions(addInstallationOptions(program.command("capture <target...>")))
     .description("Capture the control traffic of an address on all nodes")
     .option("-w, --write <file>", "Output file, or - (default: standard output, unless it is a terminal)")
     .option("--nodes <names>", "Only these nodes, separated by commas")
@@ -23,6 +23,8 @@ Also needs create serviceaccounts/token in Troupe's namespace. A speaker with --
 
 Exit code: 0 all nodes captured; 1 a node did not.`)
     .action(async (words: string[], options) =>
-      exit(await (await import("./capture.ts")).captureCommand(parseTarget(words, ["service", "peer"]), options)),
+      exit(
+        await (await import("./capture.ts")).captureCommand(parseCommandTarget(words, ["service", "peer"]), options),
+      ),
     )
 }

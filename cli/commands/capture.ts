@@ -9,8 +9,8 @@ import { exitCode } from "../../common/exit-code.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
-import type { Target } from "../../admin/connect/target.ts"
-import { fetchServices, ingressAddresses, type ServiceScope } from "../../admin/connect/select-services.ts"
+import type { CommandTarget } from "../../admin/connect/target.ts"
+import { fetchServices, getIngressAddresses, type ServiceScope } from "../../admin/connect/select-services.ts"
 
 export interface CaptureOptions extends DaemonOptions, ServiceScope {
   readonly write?: string
@@ -27,7 +27,7 @@ const responseTimeoutMs = 20_000
  * Runs `troupe capture` and returns the exit code.
  * @throws {UserError} if the target or a node is not found, or the output cannot be written.
  */
-export async function captureCommand(target: Target, options: CaptureOptions): Promise<number> {
+export async function captureCommand(target: CommandTarget, options: CaptureOptions): Promise<number> {
   const maxPackets = positive("--packets", options.packets)
   const seconds = options.seconds === undefined ? Number.POSITIVE_INFINITY : positive("--seconds", options.seconds)
   const write = writeTo(options.write)
@@ -118,7 +118,7 @@ function chosen(daemons: readonly Daemon[], nodes: string | undefined): readonly
 
 /** Resolves the target to an address. A name without a type is a BGPPeer if one exists, and otherwise a Service. */
 async function addressOf(
-  { type, name }: Target,
+  { type, name }: CommandTarget,
   speakers: readonly Daemon[],
   options: CaptureOptions,
 ): Promise<string> {
@@ -128,7 +128,7 @@ async function addressOf(
   if (known !== undefined) return known
   if (type === "peer") throw new UserError(`No speaker has a session with the BGPPeer ${name}.`)
   const services = await withCluster(options, (cluster) => fetchServices(cluster, name, options))
-  const [first, ...others] = services.flatMap(ingressAddresses)
+  const [first, ...others] = services.flatMap(getIngressAddresses)
   if (first === undefined) throw new UserError(`Service ${name} has no address.`)
   if (others.length > 0) printError(`Capturing ${first}. To capture ${others.join(" or ")}, name that address.`)
   return first

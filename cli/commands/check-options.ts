@@ -1,12 +1,12 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterOptions, outputOption } from "../connect-options.ts"
+import { addClusterOptions, createOutputOption } from "../connect-options.ts"
 
 /** Adds `troupe check --pre`. */
 export function addCheckCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  clusterOptions(program.command("check"))
+  addClusterOptions(program.command("check"))
     .description("Check whether a cluster is ready for Troupe")
     .requiredOption("--pre", "Run the pre-installation checks. Afterwards, use troupe status")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`
 Checks the versions of Kubernetes and the nodes, your rights, host ports in use, kube-proxy, other load balancers, and CNIs
 that use BGP. Changes nothing.

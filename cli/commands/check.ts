@@ -1,15 +1,15 @@
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import {
   type Collection,
-  configMaps,
-  namespaces,
-  nodes,
+  configMapCollection,
+  namespaceCollection,
+  nodeCollection,
   clusterWide,
   customResourceDefinitions,
   daemonSets,
   deployments,
 } from "../../kubernetes/client/collections.ts"
-import { objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -17,22 +17,22 @@ import { listCollection } from "../../admin/manifests/cluster.ts"
 import type { MigrationFinding } from "../migrate/finding.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
-import type { Output } from "../connect-options.ts"
+import type { OutputFormat } from "../connect-options.ts"
 import { wrapText } from "../../admin/status/table.ts"
-import { isStructured, printStructured } from "../output.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface CheckOptions extends ClusterOptions {
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 const wanted: readonly Collection[] = [
-  nodes,
-  namespaces,
+  nodeCollection,
+  namespaceCollection,
   clusterWide("v1", "pods", "Pod"),
   daemonSets,
   deployments,
   customResourceDefinitions,
-  { ...configMaps("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
+  { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
 ]
 
 /** Resources that an installation creates and that need elevated rights. */
@@ -60,16 +60,16 @@ export function checkCommand(options: CheckOptions): Promise<number> {
       if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
       return found.objects
     })
-    const { major, minor } = objectAt(version.value)
+    const { major, minor } = getObjectAt(version.value)
     const findings = [
       ...checkBeforeInstall({
         objects,
-        version: { major: Number.parseInt(textOf(major), 10), minor: Number.parseInt(textOf(minor), 10) },
+        version: { major: Number.parseInt(asString(major), 10), minor: Number.parseInt(asString(minor), 10) },
         forbidden: created.flatMap(([, resource], i) => (denied[i] === true ? [`create ${resource}`] : [])),
       }),
     ]
     const ready = findings.every(({ impact }) => impact !== "first")
-    if (isStructured(options.output)) printStructured(options.output, { ready, findings })
+    if (isStructuredOutput(options.output)) printStructured(options.output, { ready, findings })
     else print(describeFindings(findings))
     return ready ? exitCode.ok : exitCode.failed
   })
@@ -87,7 +87,7 @@ async function isDenied(cluster: Cluster, group: string, resource: string): Prom
       spec: { resourceAttributes: { verb: "create", group, resource } },
     },
   })
-  return answer.ok && objectAt(answer.value, "status")["allowed"] === false
+  return answer.ok && getObjectAt(answer.value, "status")["allowed"] === false
 }
 
 export function describeFindings(findings: readonly MigrationFinding[], width = 80): string {

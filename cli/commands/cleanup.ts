@@ -2,12 +2,12 @@ import { apiGroup } from "../../common/api-group.ts"
 import type { ApiRequest, Cluster } from "../../kubernetes/client/cluster.ts"
 import {
   type Collection,
-  nodes,
-  services,
+  nodeCollection,
+  serviceCollection,
   customResourceDefinitions,
   daemonSets,
 } from "../../kubernetes/client/collections.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
@@ -27,7 +27,7 @@ interface Leftover {
   readonly removal: ApiRequest
 }
 
-const isOurs = (name: unknown): boolean => textOf(name).startsWith(`${apiGroup}/`)
+const isOurs = (name: unknown): boolean => asString(name).startsWith(`${apiGroup}/`)
 const leaseName = "troupe-controller"
 /** An older Lease has no running holder. The leader renews it every few seconds, and releases it when it stops. */
 const staleMs = 60_000
@@ -74,7 +74,7 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
   const holder = held.find(isHeld)
   if (holder !== undefined)
     throw new UserError(
-      `Troupe's controller ${textOf(objectAt(holder, "spec")["holderIdentity"])} is still running. Go back to MetalLB or uninstall Troupe first.`,
+      `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Go back to MetalLB or uninstall Troupe first.`,
     )
   const speakers = detectInstallation(await all(daemonSets))
   if (speakers?.isTroupe === true)
@@ -82,37 +82,37 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
       `Troupe's speakers are still running in ${speakers.namespace}. Go back to MetalLB or uninstall Troupe first.`,
     )
   return [
-    ...(await all(services)).flatMap(conditionsOf),
-    ...(await all(nodes)).flatMap(taintsOf),
+    ...(await all(serviceCollection)).flatMap(conditionsOf),
+    ...(await all(nodeCollection)).flatMap(taintsOf),
     ...held.map((lease) => deletion(leases, lease)),
     ...(await all(controllerConfigMaps(namespace))).map((one) => deletion(controllerConfigMaps(namespace), one)),
     ...(await all(customResourceDefinitions))
-      .filter((one) => objectAt(one, "spec")["group"] === apiGroup)
+      .filter((one) => getObjectAt(one, "spec")["group"] === apiGroup)
       .map((one) => deletion(customResourceDefinitions, one)),
   ]
 }
 
 function isHeld(lease: JsonObject): boolean {
-  const { holderIdentity, renewTime } = objectAt(lease, "spec")
-  return textOf(holderIdentity) !== "" && Date.now() - Date.parse(textOf(renewTime)) < staleMs
+  const { holderIdentity, renewTime } = getObjectAt(lease, "spec")
+  return asString(holderIdentity) !== "" && Date.now() - Date.parse(asString(renewTime)) < staleMs
 }
 
 const deletion = ({ path, resource, kind }: Collection, object: JsonObject): Leftover => {
-  const name = textOf(objectAt(object, "metadata")["name"])
+  const name = asString(getObjectAt(object, "metadata")["name"])
   return { subject: `${kind} ${name}`, removal: { verb: "delete", path: `${path}/${name}`, resource } }
 }
 
 function conditionsOf(service: JsonObject): readonly Leftover[] {
-  const { namespace, name, resourceVersion } = objectAt(service, "metadata")
-  const all = listOf(objectAt(service, "status")["conditions"]).filter(isObject)
+  const { namespace, name, resourceVersion } = getObjectAt(service, "metadata")
+  const all = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
   const ours = all.filter(({ type }) => isOurs(type))
   if (ours.length === 0) return []
   return [
     {
-      subject: `Service ${textOf(namespace)}/${textOf(name)}: condition ${ours.map(({ type }) => textOf(type)).join(", ")}`,
+      subject: `Service ${asString(namespace)}/${asString(name)}: condition ${ours.map(({ type }) => asString(type)).join(", ")}`,
       removal: {
         verb: "patch",
-        path: `/api/v1/namespaces/${textOf(namespace)}/services/${textOf(name)}/status`,
+        path: `/api/v1/namespaces/${asString(namespace)}/services/${asString(name)}/status`,
         resource: "services/status",
         contentType: "application/merge-patch+json",
         // With the resourceVersion, the patch fails instead of overwriting a concurrent change.
@@ -123,16 +123,16 @@ function conditionsOf(service: JsonObject): readonly Leftover[] {
 }
 
 function taintsOf(node: JsonObject): readonly Leftover[] {
-  const { name, resourceVersion } = objectAt(node, "metadata")
-  const all = listOf(objectAt(node, "spec")["taints"]).filter(isObject)
+  const { name, resourceVersion } = getObjectAt(node, "metadata")
+  const all = asArray(getObjectAt(node, "spec")["taints"]).filter(isObject)
   const ours = all.filter(({ key }) => isOurs(key))
   if (ours.length === 0) return []
   return [
     {
-      subject: `Node ${textOf(name)}: taint ${ours.map(({ key }) => textOf(key)).join(", ")}`,
+      subject: `Node ${asString(name)}: taint ${ours.map(({ key }) => asString(key)).join(", ")}`,
       removal: {
         verb: "patch",
-        path: `/api/v1/nodes/${textOf(name)}`,
+        path: `/api/v1/nodes/${asString(name)}`,
         resource: "nodes",
         contentType: "application/merge-patch+json",
         body: { metadata: { resourceVersion }, spec: { taints: all.filter((one) => !ours.includes(one)) } },

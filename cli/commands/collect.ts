@@ -6,28 +6,28 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { stringifyExactJson } from "../../common/exact-json.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { loadCluster } from "../../kubernetes/client/load.ts"
-import { labDirectory } from "../../admin/connect/local-labs.ts"
-import { plural } from "../../diagnosis/words.ts"
+import { getLabDirectory } from "../../admin/connect/local-labs.ts"
+import { pluralize } from "../../diagnosis/words.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Archive, startArchive } from "../collect/archive.ts"
 import {
   collectDaemon,
-  tcpTransport,
-  portForwardTransport,
-  proxyTransport,
-  socketTransport,
+  createTcpTransport,
+  createPortForwardTransport,
+  createProxyTransport,
+  createSocketTransport,
   type CollectTarget,
 } from "../collect/daemons.ts"
-import { explanations } from "../collect/explanations.ts"
-import { localFiles } from "../collect/local.ts"
+import { explainAllServices } from "../collect/explanations.ts"
+import { readLocalFiles } from "../collect/local.ts"
 import { readTail, withTruncationNote } from "../../admin/connect/log-text.ts"
 import { type DaemonPod, selectDaemonPods, readLog } from "../../admin/connect/pods.ts"
 import { redactObject, redactText } from "../collect/redact.ts"
 import { Scrubber } from "../collect/scrub.ts"
-import { archivedCollections } from "../collect/collections.ts"
+import { listArchivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
-import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
 
@@ -61,7 +61,7 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
   const now = new Date()
   const directory = `troupe-collect-${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`
   const place = await selectCluster(options)
-  const lab = place.lab === undefined ? undefined : labDirectory(place.lab)
+  const lab = place.lab === undefined ? undefined : getLabDirectory(place.lab)
   const cluster = await clusterOf(options, place)
   const toStdout = options.out === "-"
   const file = options.out ?? `${directory}.tar.gz`
@@ -81,7 +81,7 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
   }
   const { files, bytes } = archive.counts()
   const gaps =
-    errors.length === 0 ? "" : `; ${plural(errors.length, "item")} could not be collected, see errors.txt in it`
+    errors.length === 0 ? "" : `; ${pluralize(errors.length, "item")} could not be collected, see errors.txt in it`
   const size = `${(bytes / 1024 / 1024).toFixed(1)} MiB before compression`
   printError(`${toStdout ? "the archive" : file}: ${files} files, ${size}${gaps}`)
   return 0
@@ -122,9 +122,9 @@ async function collectAll(
   if (cluster && lab === undefined) for (const pod of pods) await addLogs(collecting, cluster, pod)
   if (lab !== undefined) await addLabLogs(collecting, lab)
   const daemons = [
-    ...(options.socket ?? []).map((path) => ({ name: nameOf(path), transports: [socketTransport(path)] })),
+    ...(options.socket ?? []).map((path) => ({ name: nameOf(path), transports: [createSocketTransport(path)] })),
     ...(lab === undefined ? [] : labDaemons(collecting, lab)),
-    ...(options.local ? [{ name: "local", transports: [tcpTransport("127.0.0.1", 17472)] }] : []),
+    ...(options.local ? [{ name: "local", transports: [createTcpTransport("127.0.0.1", 17472)] }] : []),
     ...(cluster && lab === undefined ? pods.filter(({ running }) => running).map(daemonOf(cluster, namespace)) : []),
   ]
   for (const daemon of daemons) await addDaemon(collecting, daemon)
@@ -181,7 +181,7 @@ interface ObjectsOfFile {
 
 async function readObjects(cluster: Cluster, { namespace, errors }: CollectContext): Promise<readonly ObjectsOfFile[]> {
   const lists: ObjectsOfFile[] = []
-  for (const wanted of archivedCollections(namespace)) {
+  for (const wanted of listArchivedCollections(namespace)) {
     const found = await listCollection(cluster, wanted, true)
     if ("failure" in found) errors.push(`objects/${wanted.file}: ${found.failure}`)
     else if (found.objects.length > 0) lists.push({ file: wanted.file, objects: found.objects })
@@ -204,7 +204,10 @@ async function addObjects(collecting: CollectContext, file: string, items: reado
 
 async function addExplanations(collecting: CollectContext, all: readonly JsonObject[]): Promise<void> {
   const { namespace: installNamespace } = collecting
-  const made = explanations(all, { installNamespace, loadBalancerClass: loadBalancerClassIn(all, installNamespace) })
+  const made = explainAllServices(all, {
+    installNamespace,
+    loadBalancerClass: findLoadBalancerClass(all, installNamespace),
+  })
   for (const { name, content } of made.files) await add(collecting, `explain/${name}`, content)
   collecting.errors.push(...made.failures)
 }
@@ -237,7 +240,7 @@ const noting =
 function labDaemons({ errors }: CollectContext, directory: string): readonly CollectTarget[] {
   const sockets = filesIn(directory, ".debug.sock")
   if (sockets.length === 0) errors.push(`daemons: no lab runs in ${directory}`)
-  return sockets.map((file) => ({ name: nameOf(file), transports: [socketTransport(`${directory}/${file}`)] }))
+  return sockets.map((file) => ({ name: nameOf(file), transports: [createSocketTransport(`${directory}/${file}`)] }))
 }
 
 const nameOf = (path: string): string => (path.split("/").at(-1) ?? path).replace(/(\.debug)?\.sock$/, "")
@@ -259,8 +262,8 @@ const daemonOf =
   ({ name, component, healthPort }: DaemonPod): CollectTarget => ({
     name,
     transports: [
-      portForwardTransport(cluster, namespace, name, healthPort),
-      ...(component === "controller" ? [proxyTransport(cluster, namespace, name, healthPort)] : []),
+      createPortForwardTransport(cluster, namespace, name, healthPort),
+      ...(component === "controller" ? [createProxyTransport(cluster, namespace, name, healthPort)] : []),
     ],
   })
 
@@ -272,7 +275,7 @@ async function addDaemon(collecting: CollectContext, daemon: CollectTarget): Pro
 }
 
 async function addLocal(collecting: CollectContext): Promise<void> {
-  for await (const { file, content, failure } of localFiles(collecting.logLimitBytes)) {
+  for await (const { file, content, failure } of readLocalFiles(collecting.logLimitBytes)) {
     if (content !== undefined) await add(collecting, `local/${file}`, content)
     if (failure !== undefined) collecting.errors.push(`local/${file}: ${failure}`)
   }

@@ -1,4 +1,4 @@
-import { plural } from "../../diagnosis/words.ts"
+import { pluralize } from "../../diagnosis/words.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import {
   type LocatedObject,
@@ -6,16 +6,16 @@ import {
   type ManifestReport,
   type ManifestFinding,
 } from "../../admin/manifests/check.ts"
-import { textOf } from "../../kubernetes/client/json.ts"
+import { asString } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { idOf, isMetalLBResource, keyOfId, metallbGroup } from "../../admin/manifests/objects.ts"
+import { getObjectId, isMetalLBResource, toObjectKey, metallbGroup } from "../../admin/manifests/objects.ts"
 import type { Manifest } from "../../admin/manifests/parse.ts"
 import { loadManifests } from "../../admin/manifests/sources.ts"
 import { printError, print } from "../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
-import type { Output } from "../connect-options.ts"
-import { isStructured, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 
 export interface ConfigCheckOptions extends ClusterOptions {
@@ -23,7 +23,7 @@ export interface ConfigCheckOptions extends ClusterOptions {
   readonly recursive?: boolean
   readonly troupeNamespace?: string
   readonly mode: BgpMode
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 /**
@@ -41,9 +41,9 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
   const cluster = usesCluster
     ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
     : undefined
-  const written = new Set(parsed.manifests.map(({ object }) => keyOfId(idOf(object, installNamespace))))
+  const written = new Set(parsed.manifests.map(({ object }) => toObjectKey(getObjectId(object, installNamespace))))
   const present: readonly LocatedObject[] = (cluster?.objects ?? [])
-    .filter((object) => !written.has(keyOfId(idOf(object, installNamespace))))
+    .filter((object) => !written.has(toObjectKey(getObjectId(object, installNamespace))))
     .map((object) => ({ object, lineOf: () => 1 }))
   const complete = cluster !== undefined && cluster.warnings.length === 0
   const report = checkManifests([...present, ...parsed.manifests], parsed.errors, {
@@ -64,24 +64,24 @@ export async function configCheckCommand(options: ConfigCheckOptions): Promise<n
         : `no ${metallbGroup} resource in ${filename.join(", ")}${kindsIn(parsed.manifests)}: nothing was checked`,
     )
   }
-  if (isStructured(output)) printStructured(output, whole)
+  if (isStructuredOutput(output)) printStructured(output, whole)
   else print(describeReport(whole))
   return report.valid ? exitCode.ok : exitCode.failed
 }
 
 /** Lists the kinds that the files contain, to reveal a wrong file. */
 function kindsIn(manifests: readonly Manifest[]): string {
-  const kinds = [...new Set(manifests.map(({ object }) => textOf(object["kind"])))].sort()
+  const kinds = [...new Set(manifests.map(({ object }) => asString(object["kind"])))].sort()
   const more = kinds.length > 5 ? ", …" : ""
   return kinds.length === 0 ? "" : ` (only ${kinds.slice(0, 5).join(", ")}${more})`
 }
 
 function describeReport({ valid, mode, resources, unrendered, findings }: ManifestReport): string {
   const errors = findings.filter(({ severity }) => severity === "error").length
-  const counted = [plural(errors, "error"), plural(findings.length - errors, "warning")]
+  const counted = [pluralize(errors, "error"), pluralize(findings.length - errors, "warning")]
   const success =
-    unrendered === 0 ? "valid" : `${plural(unrendered, "more document")} must be rendered for a full check`
-  const summary = `${plural(resources, "resource")}, mode ${mode}: ${valid ? success : "INVALID"}`
+    unrendered === 0 ? "valid" : `${pluralize(unrendered, "more document")} must be rendered for a full check`
+  const summary = `${pluralize(resources, "resource")}, mode ${mode}: ${valid ? success : "INVALID"}`
   const counts = findings.length === 0 ? "" : ` (${counted.join(", ")})`
   return [...findings.map(describeFinding), `${summary}${counts}`].join("\n")
 }

@@ -2,17 +2,17 @@ import { Option } from "commander"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
 import {
-  installationOptions,
-  loadBalancerClassOption,
-  serviceOptions,
+  addInstallationOptions,
+  createLoadBalancerClassOption,
+  addServiceOptions,
   clusterSelectionHelp,
 } from "../connect-options.ts"
 
 /** Adds `troupe dashboard`. */
 export function addDashboardCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  serviceOptions(installationOptions(program.command("dashboard")))
+  addServiceOptions(addInstallationOptions(program.command("dashboard")))
     .description("Show nodes, Services, pools and BGP sessions in a browser")
-    .addOption(loadBalancerClassOption())
+    .addOption(createLoadBalancerClassOption())
     .addOption(new Option("--port <port>", "Port on 127.0.0.1").default("0", "any free port"))
     .notes(`${clusterSelectionHelp}
 

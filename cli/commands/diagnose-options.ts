@@ -1,23 +1,23 @@
 import type { TroupeCommand } from "../command.ts"
 import {
   serviceNamingHelp,
-  installationOptions,
-  loadBalancerClassOption,
-  outputOption,
-  serviceOptions,
+  addInstallationOptions,
+  createLoadBalancerClassOption,
+  createOutputOption,
+  addServiceOptions,
 } from "../connect-options.ts"
 
 /** Adds `troupe diagnose`. */
 export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  serviceOptions(installationOptions(program.command("diagnose [service...]")))
+  addServiceOptions(addInstallationOptions(program.command("diagnose [service...]")))
     .description("Test Services, and show the cause and fix of each failure")
-    .addOption(loadBalancerClassOption())
+    .addOption(createLoadBalancerClassOption())
     .option("--from <ip>", "Check the return path to this client (default: the last client seen by ARP)")
     .option("--no-probe", "Read the state only, and send no packets")
     .option("--wait", "Repeat until every check passes")
     .option("--timeout <duration>", "Stop after this time (default: none, but --wait stops repeating after 5m)")
     .option("--verbose", "Also show the checks that passed (same as -o wide)")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`${serviceNamingHelp}
 Without a name, tests the LoadBalancer Services of all namespaces, or those that -n and -l select.
 

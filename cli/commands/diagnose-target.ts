@@ -1,6 +1,6 @@
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
-import { fetchServices, type ServiceScope, serviceKeyOf } from "../../admin/connect/select-services.ts"
-import { parseTarget } from "../../admin/connect/target.ts"
+import { fetchServices, type ServiceScope, getServiceKey } from "../../admin/connect/select-services.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
 import { UserError } from "../../common/user-error.ts"
 
 /**
@@ -12,9 +12,9 @@ export async function resolveDiagnoseTarget(
   words: readonly string[],
   options: ClusterOptions & ServiceScope,
 ): Promise<{ readonly name?: string; readonly only?: ReadonlySet<string> }> {
-  const { name } = parseTarget(words, ["service"])
+  const { name } = parseCommandTarget(words, ["service"])
   if (name === undefined && options.selector === undefined) return {}
-  const keys = (await withCluster(options, (cluster) => fetchServices(cluster, name, options))).map(serviceKeyOf)
+  const keys = (await withCluster(options, (cluster) => fetchServices(cluster, name, options))).map(getServiceKey)
   if (keys[0] === undefined) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
   return name !== undefined && keys.length === 1 ? { name: keys[0] } : { only: new Set(keys) }
 }

@@ -1,15 +1,15 @@
 import { type DiagnoseRequest, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
-import { describeAll, describeDiagnosis } from "../../admin/diagnose/text.ts"
+import { describeDiagnoses, describeDiagnosis } from "../../admin/diagnose/text.ts"
 import { print } from "../../common/output.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
-import { summarize } from "../../diagnosis/summary.ts"
-import { isStructured, printStructured } from "../output.ts"
-import type { Output } from "../connect-options.ts"
-import { timeoutMsOf, repeatUntilOk, type WaitOptions } from "../waiting.ts"
+import { summarizeChecks } from "../../diagnosis/summary.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { parseTimeoutMs, repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
 export interface DiagnoseOptions extends DiagnoseRequest, Partial<WaitOptions> {
   readonly verbose?: boolean
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 /**
@@ -19,14 +19,14 @@ export interface DiagnoseOptions extends DiagnoseRequest, Partial<WaitOptions> {
 export async function diagnoseCommand(name: string | undefined, options: DiagnoseOptions): Promise<number> {
   const { output, verbose = false, timeout } = options
   const signal =
-    timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(timeoutMsOf({ timeout })))
+    timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(parseTimeoutMs({ timeout })))
   let found: readonly Diagnosis[] = []
   async function attempt() {
     const earlier = new Map(found.map((one) => [one.service, one]))
     const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)
     // If the timeout interrupts an attempt, keep the results of the previous one.
     found = later.map((one) => (signal.aborted && one.state === "unknown" ? (earlier.get(one.service) ?? one) : one))
-    return summarize(found.flatMap(({ checks }) => checks))
+    return summarizeChecks(found.flatMap(({ checks }) => checks))
   }
   const { exitCode } = await repeatUntilOk(
     { ...options, timeout: timeout ?? "5m" },
@@ -35,9 +35,9 @@ export async function diagnoseCommand(name: string | undefined, options: Diagnos
   )
   const width = Math.min(process.stdout.columns ?? 100, 120)
   const [only] = found
-  if (isStructured(output)) printStructured(output, name === undefined ? found : only)
+  if (isStructuredOutput(output)) printStructured(output, name === undefined ? found : only)
   else if (name !== undefined && only !== undefined) print(describeDiagnosis(only, width, verbose))
-  else print(describeAll(found, width, verbose))
+  else print(describeDiagnoses(found, width, verbose))
   return exitCode
 }
 

@@ -1,20 +1,20 @@
-import { parseTarget } from "../../admin/connect/target.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
-import { clusterScoped, daemonOptions, outputOption } from "../connect-options.ts"
+import { markClusterScoped, addDaemonOptions, createOutputOption } from "../connect-options.ts"
 
 const codes = "Exit code: 0 done, or started without --wait; 2 timed out; 1 refused, or the speaker did not respond."
 
 /** Returns the node that the arguments name. A single argument is a name, even if it is the word `node`. */
-const nodeIn = (words: readonly string[]): string | undefined => parseTarget(words, ["node"]).name ?? words[0]
+const nodeIn = (words: readonly string[]): string | undefined => parseCommandTarget(words, ["node"]).name ?? words[0]
 
 /** Adds `troupe drain` and `troupe undrain`. */
 export function addDrainCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const common = (command: TroupeCommand): TroupeCommand =>
-    clusterScoped(daemonOptions(command))
+    markClusterScoped(addDaemonOptions(command))
       .option("--wait", "Wait until it has taken effect")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
-      .addOption(outputOption())
+      .addOption(createOutputOption())
   common(program.command("drain [node...]"))
     .description("Move a node's addresses and routes to other nodes")
     .option("--undo", "Same as undrain")

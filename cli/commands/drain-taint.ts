@@ -1,6 +1,6 @@
 import { drainTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { isObject, listOf, objectAt } from "../../kubernetes/client/json.ts"
+import { isObject, asArray, getObjectAt } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 
 const tries = 5
@@ -14,10 +14,10 @@ export async function taintForDrain(cluster: Pick<Cluster, "request">, node: str
   for (let left = tries; ; left--) {
     const read = await cluster.request({ verb: "get", ...at })
     if (!read.ok) throw new UserError(`cannot read Node ${node}: ${read.error.message}`)
-    const others = listOf(objectAt(read.value, "spec")["taints"]).filter(
+    const others = asArray(getObjectAt(read.value, "spec")["taints"]).filter(
       (one) => isObject(one) && one["key"] !== drainTaint,
     )
-    const { resourceVersion } = objectAt(read.value, "metadata")
+    const { resourceVersion } = getObjectAt(read.value, "metadata")
     const written = await cluster.request({
       verb: "patch",
       ...at,

@@ -6,17 +6,17 @@ import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
-import type { Output } from "../connect-options.ts"
+import type { OutputFormat } from "../connect-options.ts"
 import { describeDrain } from "../../admin/status/drain.ts"
-import { timeoutMsOf, type WaitOptions } from "../waiting.ts"
+import { parseTimeoutMs, type WaitOptions } from "../waiting.ts"
 import { taintForDrain } from "./drain-taint.ts"
-import { isStructured, printStructured } from "../output.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface DrainOptions extends DaemonOptions, WaitOptions {
   readonly undo?: boolean
   readonly force?: boolean
   readonly status?: boolean
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 const pollMs = 100
@@ -26,7 +26,7 @@ const pollMs = 100
  * @throws {UserError} if the node is ambiguous, its speaker does not respond, or the drain is refused.
  */
 export async function drainCommand(named: string | undefined, options: DrainOptions): Promise<number> {
-  const timeoutMs = timeoutMsOf(options)
+  const timeoutMs = parseTimeoutMs(options)
   if (named !== undefined && options.node !== undefined && named !== options.node)
     throw new UserError(`${named} and --node ${options.node}: name only one node`)
   const node = named ?? options.node
@@ -47,7 +47,7 @@ export async function drainCommand(named: string | undefined, options: DrainOpti
     }
     // After an undrain, the speaker has not yet decided which Services it announces.
     const shown = action === "undo" ? { ...status, services: [], routes: {} } : status
-    if (isStructured(options.output)) printStructured(options.output, shown)
+    if (isStructuredOutput(options.output)) printStructured(options.output, shown)
     else print(describeDrain(shown))
     if (options.wait !== true || isDone(status)) return exitCode.ok
     printError(`troupe: Timed out after ${options.timeout}. The operation continues.`)
@@ -56,10 +56,14 @@ export async function drainCommand(named: string | undefined, options: DrainOpti
 }
 
 /** Prints the drain status of every speaker. */
-async function statusOfAll(daemons: readonly Daemon[], missing: readonly string[], output: Output): Promise<number> {
+async function statusOfAll(
+  daemons: readonly Daemon[],
+  missing: readonly string[],
+  output: OutputFormat,
+): Promise<number> {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const all = await Promise.all(speakers.map(({ at }) => requestDrain(at, "status", false)))
-  if (isStructured(output)) printStructured(output, all.length === 1 ? all[0] : all)
+  if (isStructuredOutput(output)) printStructured(output, all.length === 1 ? all[0] : all)
   else print(all.map(describeDrain).join("\n"))
   for (const one of missing) printError(`troupe: ${one}`)
   return missing.length > 0 ? exitCode.unknown : exitCode.ok

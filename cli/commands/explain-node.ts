@@ -4,11 +4,11 @@ import { fetchDeadNodes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
-import type { Output } from "../connect-options.ts"
-import { isStructured, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface ExplainNodeOptions extends DaemonOptions {
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 /**
@@ -27,7 +27,7 @@ export async function explainNodeCommand(name: string, options: ExplainNodeOptio
   })
   const node = status.nodes.find((one) => one.node === name)
   if (node === undefined) throw new UserError(`Node ${name} not found.`)
-  if (isStructured(options.output)) printStructured(options.output, node)
+  if (isStructuredOutput(options.output)) printStructured(options.output, node)
   else print(describeNode(node, status.fences))
   return node.dead ? exitCode.failed : exitCode.ok
 }

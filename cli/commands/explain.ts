@@ -6,22 +6,22 @@ import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { type ClusterState, buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
-import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
-import { reportedStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type Explanation } from "../../admin/planning/explain.ts"
 import { collectLiveState } from "../../admin/planning/live-state.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
-import { type ServiceScope, selectServices, serviceKeyOf } from "../../admin/connect/select-services.ts"
+import { type ServiceScope, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
-import type { Output } from "../connect-options.ts"
+import type { OutputFormat } from "../connect-options.ts"
 import { type CurrentObjects, readCurrentObjects, type StateOptions } from "./plan.ts"
-import { isStructured, printStructured } from "../output.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface ExplainCommandOptions extends StateOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly socket?: readonly string[]
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 /** One speaker's reported state for the Service. */
@@ -39,12 +39,12 @@ interface SpeakerReport {
  */
 export async function explainServiceCommand(name: string | undefined, options: ExplainCommandOptions): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
-  const present = await readCurrentObjects(options, installNamespace, reportedStatusCollections(installNamespace))
-  const keys = selectServices(present.objects.values(), name, options, present.namespace).map(serviceKeyOf)
+  const present = await readCurrentObjects(options, installNamespace, listStatusCollections(installNamespace))
+  const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
   const all: FullExplanation[] = []
   for (const key of keys) all.push(await explainOne(key, present, options))
-  if (isStructured(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
+  if (isStructuredOutput(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
   else print(all.map(describeExplanation).join("\n\n"))
   return all.every(isServed) ? exitCode.ok : exitCode.failed
 }
@@ -56,7 +56,7 @@ async function explainOne(
 ): Promise<FullExplanation> {
   const { troupeNamespace: installNamespace } = options
   const responses = await querySpeakers(options, key)
-  const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), installNamespace)
+  const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const statuses = responses.flatMap((one) => ("status" in one ? [one.status] : []))
   const reported = collectLiveState(statuses)
   const explanation = explainService(

@@ -3,13 +3,13 @@ import { loadCluster } from "../../kubernetes/client/load.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { scrape } from "../../daemon/metrics/metrics.ts"
-import { metricsHandler, openMetrics } from "../../daemon/http/metrics-port.ts"
+import { createMetricsHandler, openMetrics } from "../../daemon/http/metrics-port.ts"
 import { HttpPorts } from "../../daemon/http/ports.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { parseTlsSettings } from "../../daemon/flags/tls.ts"
-import { type FrrQuery, frrLiveness, frrMetrics } from "../../daemon/frr/metrics.ts"
+import { type FrrQuery, createFrrLivenessHandler, exportFrrMetrics } from "../../daemon/frr/metrics.ts"
 import { queryFrr } from "../../daemon/frr/vty.ts"
-import { jsonLog } from "../../daemon/logging.ts"
+import { createJsonLog } from "../../daemon/logging.ts"
 
 interface FrrMetricsOptions {
   readonly metricsPort: string
@@ -34,7 +34,7 @@ export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<num
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
   const cluster = await loadCluster(omitUndefined({ kubeconfig: options.kubeconfig }))
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
-  const log = jsonLog("info")
+  const log = createJsonLog("info")
   const query: FrrQuery = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
   const ports = new HttpPorts(log)
   const open = () =>
@@ -44,8 +44,8 @@ export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<num
       certDirectory: options.metricsCertDir,
       settings: settings.value,
       access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
-      metrics: metricsHandler(() => scrape((to) => frrMetrics(to, query, log))),
-      others: [frrLiveness(query)],
+      metrics: createMetricsHandler(() => scrape((to) => exportFrrMetrics(to, query, log))),
+      others: [createFrrLivenessHandler(query)],
       log,
     })
   ports.keepOpen("metrics", open, ({ port }) => log.info("the metrics port is open", { port }))

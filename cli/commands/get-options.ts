@@ -1,13 +1,18 @@
 import type { TroupeCommand } from "../command.ts"
-import { installationOptions, loadBalancerClassOption, outputOption, serviceOptions } from "../connect-options.ts"
+import {
+  addInstallationOptions,
+  createLoadBalancerClassOption,
+  createOutputOption,
+  addServiceOptions,
+} from "../connect-options.ts"
 
 /** Adds `troupe get`. */
 export function addGetCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  serviceOptions(installationOptions(program.command("get <type> [name]")))
+  addServiceOptions(addInstallationOptions(program.command("get <type> [name]")))
     .description("List services, pools, peers or nodes")
-    .addOption(loadBalancerClassOption())
+    .addOption(createLoadBalancerClassOption())
     .option("--no-headers", "Omit the header line")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`
   troupe get services -A -l team=payments
   troupe get svc/web -n shop -o yaml

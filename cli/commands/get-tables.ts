@@ -1,6 +1,6 @@
 import type { ResourceType } from "../../admin/connect/target.ts"
 import type { SessionModel, ViewModel } from "../../ui/model/view-model.ts"
-import { formatServiceAge, announcersOf, statusOf } from "../../ui/terminal/service-text.ts"
+import { formatServiceAge, formatAnnouncers, getServiceStatus } from "../../ui/terminal/service-text.ts"
 
 /** Values by column title. Undefined is printed as `<unknown>`, an empty string as `<none>`. */
 type Cells = Readonly<Record<string, string | number | undefined>>
@@ -18,7 +18,7 @@ const services: Listing = (model, couldRead) =>
   model.services.map((service) => {
     const { key, addresses, pool, ports, problem } = service
     const [namespace, name = ""] = key.split("/")
-    const status = statusOf(service)
+    const status = getServiceStatus(service)
     const known = couldRead("ServiceL2Status", "ServiceBGPStatus") ? service : undefined
     return {
       item: {
@@ -37,7 +37,7 @@ const services: Listing = (model, couldRead) =>
         NAME: name,
         STATUS: status,
         ADDRESS: addresses.join(),
-        VIA: known && announcersOf(known),
+        VIA: known && formatAnnouncers(known),
         PORTS: ports?.join(),
         AGE: formatServiceAge(service, model.atMs),
       },
@@ -112,7 +112,7 @@ const upOfAll = (sessions: readonly SessionModel[]): string =>
   `${sessions.filter(({ up }) => up).length}/${sessions.length}`
 
 /** The rows of `troupe get`, by resource type. */
-export const listings: Readonly<Record<ResourceType, Listing>> = {
+export const resourceListings: Readonly<Record<ResourceType, Listing>> = {
   service: services,
   pool: pools,
   peer: peers,

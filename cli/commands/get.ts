@@ -1,29 +1,35 @@
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
-import { fetchServices, type ServiceScope, scopeFilter } from "../../admin/connect/select-services.ts"
-import { parseTarget, type ResourceType, unknownType } from "../../admin/connect/target.ts"
+import { fetchServices, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
+import { parseCommandTarget, type ResourceType, createUnknownTypeError } from "../../admin/connect/target.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
-import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
-import { objectSet } from "../../admin/manifests/objects.ts"
-import { reportedStatusCollections } from "../../admin/manifests/reported-status.ts"
-import { table } from "../../admin/status/table.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { createObjectSet } from "../../admin/manifests/objects.ts"
+import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { formatTable } from "../../admin/status/table.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { type Collection, nodes, pods, services, silentNodeCollection } from "../../kubernetes/client/collections.ts"
+import {
+  type Collection,
+  nodeCollection,
+  podCollection,
+  serviceCollection,
+  silentNodeCollection,
+} from "../../kubernetes/client/collections.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { buildViewModel } from "../../ui/model/build-view-model.ts"
-import type { Output } from "../connect-options.ts"
-import { isStructured, printStructured } from "../output.ts"
-import { listings } from "./get-tables.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
+import { resourceListings } from "./get-tables.ts"
 
 export interface GetOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly headers: boolean
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
@@ -34,9 +40,9 @@ const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
  */
 export function getCommand(words: readonly string[], options: GetOptions): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
-  const { type: named, name } = parseTarget(words, types)
+  const { type: named, name } = parseCommandTarget(words, types)
   const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)
-  if (named === undefined && !isQualified) throw unknownType(name ?? "", types)
+  if (named === undefined && !isQualified) throw createUnknownTypeError(name ?? "", types)
   const type = named ?? "service"
   return withCluster(options, async (cluster) => {
     const spansNamespaces = options.allNamespaces === true || isQualified
@@ -44,7 +50,7 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
       ? options
       : { ...options, namespace: options.namespace ?? cluster.namespace ?? "default" }
     const { objects, readErrors } = await read(cluster, type, name, scope)
-    const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects, installNamespace)
+    const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects, installNamespace)
     const context = {
       cluster: "",
       installNamespace,
@@ -53,8 +59,8 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
       answering: new Map(),
       subnets: new Map(),
     }
-    const model = buildViewModel(objectSet(objects, installNamespace), { ...context, readErrors })
-    const rows = listings[type](model, (...kinds) => !kinds.some((kind) => readErrors.has(kind))).filter(
+    const model = buildViewModel(createObjectSet(objects, installNamespace), { ...context, readErrors })
+    const rows = resourceListings[type](model, (...kinds) => !kinds.some((kind) => readErrors.has(kind))).filter(
       ({ item }) => type === "service" || name === undefined || item.name === name,
     )
     for (const error of readErrors.values()) printError(`Warning: ${error}`)
@@ -63,7 +69,8 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
         type === "service" ? `Troupe does not manage the Service ${name}.` : `No ${type} is named ${name}.`,
       )
     const items = rows.map(({ item }) => item)
-    if (isStructured(output)) printStructured(output, name !== undefined && items.length === 1 ? items[0] : { items })
+    if (isStructuredOutput(output))
+      printStructured(output, name !== undefined && items.length === 1 ? items[0] : { items })
     else if (rows.length === 0)
       printError(
         type === "service" && !spansNamespaces
@@ -78,7 +85,7 @@ export function getCommand(words: readonly string[], options: GetOptions): Promi
       )
       const head = options.headers ? cells.slice(0, 1).map((row) => row.map(([title]) => title)) : []
       print(
-        table([
+        formatTable([
           ...head,
           ...cells.map((row) =>
             row.map(([, value]) => String(value ?? "<unknown>").replaceAll(/\s+/g, " ") || "<none>"),
@@ -95,15 +102,15 @@ async function read(cluster: Cluster, type: ResourceType, name: string | undefin
   const { troupeNamespace: installNamespace, selector = "" } = options
   const { pools, peers } = configurationCollections(installNamespace)
   const statuses = [
-    pods(installNamespace, ""),
+    podCollection(installNamespace, ""),
     silentNodeCollection(installNamespace),
-    ...reportedStatusCollections(installNamespace),
+    ...listStatusCollections(installNamespace),
   ]
   const related = {
     service: statuses,
-    pool: [services, pods(installNamespace, "")],
+    pool: [serviceCollection, podCollection(installNamespace, "")],
     peer: statuses,
-    node: [services, ...statuses],
+    node: [serviceCollection, ...statuses],
   }[type]
   const readErrors = new Map<string, string>()
   async function listOne(collection: Collection): Promise<readonly JsonObject[]> {
@@ -117,6 +124,8 @@ async function read(cluster: Cluster, type: ResourceType, name: string | undefin
   const listed =
     type === "service"
       ? await fetchServices(cluster, name, options)
-      : (await listOne({ pool: pools, peer: peers, node: nodes }[type])).filter(scopeFilter({ selector }))
+      : (await listOne({ pool: pools, peer: peers, node: nodeCollection }[type])).filter(
+          createScopeFilter({ selector }),
+        )
   return { objects: [...listed, ...(await Promise.all(related.map(listOne))).flat()], readErrors }
 }

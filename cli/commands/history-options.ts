@@ -1,15 +1,15 @@
-import { parseTarget } from "../../admin/connect/target.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
 import type { TroupeCommand } from "../command.ts"
-import { daemonOptions, outputOption, serviceOptions, daemonSelectionHelp } from "../connect-options.ts"
+import { addDaemonOptions, createOutputOption, addServiceOptions, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe history` and `troupe history replay`. */
 export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  const history = serviceOptions(daemonOptions(program.command("history [target...]")))
+  const history = addServiceOptions(addDaemonOptions(program.command("history [target...]")))
     .description("Show past assignments, fail-overs and session changes")
     .option("--since <duration>", "Only entries newer than 90s, 15m, 7d, or a time as for --at", "24h")
     .option("--at <time>", 'Show the announcements at this time: "2026-12-17 03:12", local or with an offset')
     .option("--follow", "Keep printing new entries")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`
 TARGET is an address, a Service (web, svc/web, shop/web), a node or a BGPPeer. Without -n, a name matches in every namespace.
 Without a target, -n and -l select among the Services that exist now.
@@ -20,12 +20,15 @@ ${daemonSelectionHelp}
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (words: string[], options) =>
       exit(
-        await (await import("./history.ts")).historyCommand(parseTarget(words, ["service", "node", "peer"]), options),
+        await (await import("./history.ts")).historyCommand(
+          parseCommandTarget(words, ["service", "node", "peer"]),
+          options,
+        ),
       ),
     )
-  daemonOptions(history.command("replay [files...]"))
+  addDaemonOptions(history.command("replay [files...]"))
     .description("Recompute past decisions and show those that differ")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`
 The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node
 announces it. It uses the recorded state of the pools.

@@ -1,18 +1,18 @@
-import { type ReplayDifference, type ReplayResult, replay } from "../../actors/history/replay.ts"
-import { describeEntry } from "../../actors/history/describe.ts"
+import { type ReplayDifference, type ReplayResult, replayDecisions } from "../../actors/history/replay.ts"
+import { describeHistoryEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { fetchHistories } from "../../admin/history.ts"
-import { type Recording, readRecording, parseRecordedEntries } from "../history/recordings.ts"
+import { type HistoryRecording, readRecording, parseRecordedEntries } from "../history/recordings.ts"
 import { formatLocalTime } from "../history/time.ts"
 import { printError, print, describeSystemError } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
-import type { Output } from "../connect-options.ts"
-import { table } from "../../admin/status/table.ts"
-import { isStructured, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { formatTable } from "../../admin/status/table.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
 interface ReplayOptions extends DaemonOptions {
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 /**
@@ -28,9 +28,9 @@ export async function historyReplayCommand(files: readonly string[], options: Re
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
   const count = (of: (one: ReplayResult) => number) => replays.reduce((sum, one) => sum + of(one), 0)
   const [same, unknown] = [count((one) => one.same), count((one) => one.unknown)]
-  if (isStructured(options.output)) printStructured(options.output, { same, unknown, differences })
+  if (isStructuredOutput(options.output)) printStructured(options.output, { same, unknown, differences })
   else {
-    if (differences.length > 0) print(table(differences.flatMap(rowsOf)))
+    if (differences.length > 0) print(formatTable(differences.flatMap(rowsOf)))
     print(`${same} of ${same + differences.length} decisions were reproduced`)
     if (unknown > 0) print(`${unknown} cannot be replayed because their inputs were not recorded`)
   }
@@ -43,15 +43,15 @@ async function fetchRecordings(options: ReplayOptions) {
   return withDaemons(options, async ({ daemons, missing }) => {
     const { responses, silent } = await fetchHistories(daemons, { subjects: [], facts: true })
     const recordings = responses.map(
-      ({ history: { name, entries } }): Recording => ({ name, entries: parseRecordedEntries(entries) }),
+      ({ history: { name, entries } }): HistoryRecording => ({ name, entries: parseRecordedEntries(entries) }),
     )
     return { recordings, silent: [...missing, ...silent] }
   })
 }
 
-function replayed({ name, entries }: Recording): ReplayResult {
+function replayed({ name, entries }: HistoryRecording): ReplayResult {
   try {
-    return replay(entries)
+    return replayDecisions(entries)
   } catch (thrown) {
     // The recording comes from an incompatible version, or was edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
@@ -62,13 +62,13 @@ function replayed({ name, entries }: Recording): ReplayResult {
 }
 
 const rowsOf = ({ by, was, now }: ReplayDifference & { readonly by: string }) => [
-  [formatLocalTime(was.atMs), by, "then", describeEntry(was)],
+  [formatLocalTime(was.atMs), by, "then", describeHistoryEntry(was)],
   ["", "", "now", describeNow(now)],
 ]
 
 function describeNow(now: ReplayDifference["now"]): string {
   if ("type" in now && now.type === "unchanged") return `changes nothing${now.reasons ? `: ${now.reasons}` : ""}`
-  if ("type" in now) return describeEntry(now)
+  if ("type" in now) return describeHistoryEntry(now)
   if (now.kind === "release") return "frees its addresses first"
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
   return `requests ${description} from pool ${now.pool}, which the recorded decision did not`

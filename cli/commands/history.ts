@@ -1,33 +1,33 @@
-import { mergeHistories, type SourcedEntry } from "../../actors/history/merge.ts"
+import { mergeHistories, type SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import { reconstructState } from "../../actors/history/historical-state.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { withAddresses, fetchHistories, type Histories, filterByService } from "../../admin/history.ts"
 import { printNewEntries } from "../history/follow.ts"
-import { describeMoment, formatEntries } from "../history/text.ts"
+import { describeHistoricalState, formatEntries } from "../history/text.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
-import type { Output } from "../connect-options.ts"
-import { isStructured, printStreamItem, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStreamItem, printStructured } from "../output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
-import type { Target } from "../../admin/connect/target.ts"
-import { fetchServices, type ServiceScope, serviceKeyOf } from "../../admin/connect/select-services.ts"
+import type { CommandTarget } from "../../admin/connect/target.ts"
+import { fetchServices, type ServiceScope, getServiceKey } from "../../admin/connect/select-services.ts"
 import { parseServiceName } from "../../admin/connect/service-name.ts"
 
 export interface HistoryOptions extends DaemonOptions, ServiceScope {
   readonly since: string
   readonly at?: string
   readonly follow?: boolean
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 /**
  * Runs `troupe history` and returns the exit code.
  * @throws {UserError} if a flag is invalid, or no daemon is found.
  */
-export async function historyCommand(target: Target, options: HistoryOptions): Promise<number> {
+export async function historyCommand(target: CommandTarget, options: HistoryOptions): Promise<number> {
   if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
   const fromMs = parseSinceMs(options.since, Date.now())
@@ -42,8 +42,8 @@ export async function historyCommand(target: Target, options: HistoryOptions): P
       atMs === undefined ? { sinceMs: fromMs } : {},
     )
     if (atMs !== undefined) showMoment(entries, atMs, responses, options.output)
-    else if (isStructured(options.output) && options.follow !== true) printStructured(options.output, entries)
-    else if (isStructured(options.output)) for (const entry of entries) printStreamItem(options.output, entry)
+    else if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, entries)
+    else if (isStructuredOutput(options.output)) for (const entry of entries) printStreamItem(options.output, entry)
     else if (entries.length > 0) print(formatEntries(entries))
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
     for (const one of [...missing, ...silent]) printError(`troupe: ${one}`)
@@ -53,7 +53,7 @@ export async function historyCommand(target: Target, options: HistoryOptions): P
 }
 
 /** Returns the names to search for. An empty list means everything. */
-async function namesOf({ type = "service", name }: Target, options: HistoryOptions): Promise<readonly string[]> {
+async function namesOf({ type = "service", name }: CommandTarget, options: HistoryOptions): Promise<readonly string[]> {
   const { namespace, selector } = options
   if (name !== undefined && selector === undefined) {
     const isScoped = type === "service" && namespace !== undefined
@@ -62,11 +62,11 @@ async function namesOf({ type = "service", name }: Target, options: HistoryOptio
   if (namespace === undefined && selector === undefined) return []
   const services = await withCluster(options, (cluster) => fetchServices(cluster, name, options))
   if (services.length === 0) throw new UserError("No LoadBalancer Service matches -n and -l.")
-  return services.map(serviceKeyOf)
+  return services.map(getServiceKey)
 }
 
 interface QueryResult extends Histories {
-  readonly entries: readonly SourcedEntry[]
+  readonly entries: readonly SourcedHistoryEntry[]
   /** The queried names, including the addresses of Services. */
   readonly subjects: readonly string[]
 }
@@ -87,10 +87,10 @@ async function queryHistories(
 }
 
 function showMoment(
-  entries: readonly SourcedEntry[],
+  entries: readonly SourcedHistoryEntry[],
   atMs: number,
   responses: Histories["responses"],
-  output: Output,
+  output: OutputFormat,
 ): void {
   const moment = reconstructState(entries, atMs)
   const unsure = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
@@ -98,6 +98,7 @@ function showMoment(
     printError(
       `troupe: ${history.name} has a complete history only since ${formatLocalTime(history.completeSinceMs ?? 0)}`,
     )
-  if (isStructured(output)) printStructured(output, { ...moment, addresses: Object.fromEntries(moment.addresses) })
-  else print(describeMoment(moment))
+  if (isStructuredOutput(output))
+    printStructured(output, { ...moment, addresses: Object.fromEntries(moment.addresses) })
+  else print(describeHistoricalState(moment))
 }

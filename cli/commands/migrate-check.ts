@@ -1,7 +1,7 @@
 import pkg from "../../package.json" with { type: "json" }
 import {
   type Collection,
-  configMaps,
+  configMapCollection,
   metallbCollection,
   clusterWide,
   customResourceDefinitions,
@@ -9,22 +9,22 @@ import {
   deployments,
 } from "../../kubernetes/client/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { archivedCollections } from "../collect/collections.ts"
+import { listArchivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
 import { type MigrationCheck, checkMigration } from "../migrate/check.ts"
-import { type Impact, impacts } from "../migrate/finding.ts"
+import { type MigrationImpact, migrationImpacts } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
-import type { Output } from "../connect-options.ts"
+import type { OutputFormat } from "../connect-options.ts"
 import { wrapText } from "../../admin/status/table.ts"
-import { isStructured, printStructured } from "../output.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface MigrateCheckOptions extends ClusterOptions {
   readonly troupeNamespace: string
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 /**
@@ -44,11 +44,11 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
       daemonSets,
       deployments,
       customResourceDefinitions,
-      { ...configMaps("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
+      { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
     ])
     const namespace = detectInstallation(objects)?.namespace ?? options.troupeNamespace
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
-    await read(archivedCollections(namespace).filter(({ kind }) => !known.has(kind)))
+    await read(listArchivedCollections(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
     for (const optional of [
       clusterWide("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
@@ -59,13 +59,13 @@ export function migrateCheckCommand(options: MigrateCheckOptions): Promise<numbe
       else objects.push(...found.objects)
     }
     const check = checkMigration(objects, namespace, pkg.version, unreadable)
-    if (isStructured(options.output)) printStructured(options.output, check)
+    if (isStructuredOutput(options.output)) printStructured(options.output, check)
     else print(describeMigration(check))
     return check.ready ? exitCode.ok : exitCode.failed
   })
 }
 
-const titles: Readonly<Record<Impact, string>> = {
+const titles: Readonly<Record<MigrationImpact, string>> = {
   first: "DO THIS FIRST",
   lost: "LOST",
   ignored: "IGNORED",
@@ -76,7 +76,7 @@ const titles: Readonly<Record<Impact, string>> = {
 
 export function describeMigration({ installed, findings, ready, next }: MigrationCheck, width = 80): string {
   const lines = [describeInstallation(installed)]
-  for (const impact of impacts) {
+  for (const impact of migrationImpacts) {
     const all = findings.filter((one) => one.impact === impact)
     if (all.length === 0) continue
     lines.push("", titles[impact])

@@ -1,18 +1,18 @@
 import type { Collection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
-import { namespaceOfResources, objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { inferInstallNamespace, createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { type FileError, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
-import { loadManifests, readSources } from "../../admin/manifests/sources.ts"
+import { loadManifests, readManifestSources } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
 import type { PlannedRoute } from "../../admin/planning/announcement-change.ts"
-import { plan, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
+import { planChanges, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
-import type { Output } from "../connect-options.ts"
-import { isStructured, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
-import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 
 /** Selects a cluster, or with `state` files that contain its objects. */
 export interface StateOptions extends ClusterOptions {
@@ -27,7 +27,7 @@ export interface PlanCommandOptions extends StateOptions {
   readonly recursive?: boolean
   readonly lbClass?: string
   readonly exitCode?: boolean
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 /**
@@ -45,18 +45,18 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
   const state = options.state && (await readState(options.state))
   const installNamespace =
     options.troupeNamespace ??
-    (state ? (namespaceOfResources(state) ?? ofFiles) : await findTroupeNamespace(options, ofFiles))
+    (state ? (inferInstallNamespace(state) ?? ofFiles) : await findTroupeNamespace(options, ofFiles))
   const { objects, warnings, namespace } = state
     ? fromState(state, installNamespace)
     : await readCurrentObjects(options, installNamespace)
-  const loadBalancerClass = options.lbClass ?? loadBalancerClassIn(objects.values(), installNamespace)
-  const made = plan(
+  const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
+  const made = planChanges(
     objects,
     manifests.map((one) => withNamespace(one, options.namespace ?? namespace)),
     { installNamespace, loadBalancerClass },
   )
   const whole = { ...made, notes: [...warnings, ...made.notes] }
-  if (isStructured(output)) printStructured(output, whole)
+  if (isStructuredOutput(output)) printStructured(output, whole)
   else print(describePlan(whole))
   const unwanted = !made.valid || (options.exitCode === true && made.services.length > 0)
   return unwanted ? exitCode.failed : exitCode.ok
@@ -65,7 +65,7 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
 function withNamespace(manifest: Manifest, namespace: string): Manifest {
   const { object } = manifest
   if (object["kind"] !== "Service" && object["kind"] !== "EndpointSlice") return manifest
-  return { ...manifest, object: { ...object, metadata: { namespace, ...objectAt(object, "metadata") } } }
+  return { ...manifest, object: { ...object, metadata: { namespace, ...getObjectAt(object, "metadata") } } }
 }
 
 /** Throws the first error, because a plan of only some files would mislead. */
@@ -74,13 +74,13 @@ function throwFirst([error]: readonly FileError[]): void {
 }
 
 async function readState(files: readonly string[]): Promise<readonly JsonObject[]> {
-  const { manifests, errors } = parseManifests(await readSources(files, true))
+  const { manifests, errors } = parseManifests(await readManifestSources(files, true))
   throwFirst(errors)
   return manifests.map(({ object }) => object)
 }
 
 const fromState = (objects: readonly JsonObject[], installNamespace: string): CurrentObjects => ({
-  objects: objectSet(objects, installNamespace),
+  objects: createObjectSet(objects, installNamespace),
   namespace: "default",
   warnings: [],
 })
@@ -96,7 +96,7 @@ export async function readCurrentObjects(
   // Imported lazily, since --state needs no client.
   const { readCluster } = await import("../../admin/manifests/cluster.ts")
   const { objects, namespace, warnings } = await readCluster(options, installNamespace, "everything", more)
-  return { objects: objectSet(objects, installNamespace), namespace, warnings }
+  return { objects: createObjectSet(objects, installNamespace), namespace, warnings }
 }
 
 /** The objects of a cluster, with the errors of optional lists in `warnings`. */

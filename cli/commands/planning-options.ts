@@ -1,18 +1,18 @@
 import { Option } from "commander"
-import { parseTarget } from "../../admin/connect/target.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
 import { UsageError } from "../../common/user-error.ts"
 import { bgpModes } from "../../config/modes.ts"
 import type { TroupeCommand } from "../command.ts"
 import {
   clusterFlags,
-  clusterOptions,
-  clusterScoped,
+  addClusterOptions,
+  markClusterScoped,
   serviceNamingHelp,
-  installationOptions,
-  loadBalancerClassOption,
-  outputOption,
-  serviceOptions,
-  troupeNamespaceOption,
+  addInstallationOptions,
+  createLoadBalancerClassOption,
+  createOutputOption,
+  addServiceOptions,
+  createTroupeNamespaceOption,
   clusterSelectionHelp,
 } from "../connect-options.ts"
 
@@ -26,13 +26,13 @@ const state = () =>
 /** Adds the commands that compute from resources: `config check`, `plan`, `explain` and `migrate`. */
 export function addPlanningCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
-  clusterScoped(clusterOptions(config.command("check")))
+  markClusterScoped(addClusterOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
     .addOption(files("Files, directories, or - (default: the cluster's resources)"))
     .addOption(recursive())
-    .addOption(troupeNamespaceOption())
+    .addOption(createTroupeNamespaceOption())
     .addOption(new Option("--mode <mode>", "BGP implementation").choices(bgpModes).default("native"))
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`
 Finds invalid YAML, unknown fields, schema and CEL violations, and conflicts between resources. With files and --kubeconfig,
 --context or --lab, validates the result of applying the files to that cluster. Changes nothing.
@@ -43,16 +43,16 @@ for a cluster that runs both).
 Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable or has nothing to check.`)
     .action(async (options) => exit(await (await import("./config-check.ts")).configCheckCommand(options)))
 
-  clusterOptions(program.command("plan"))
+  addClusterOptions(program.command("plan"))
     .description("Show how applying manifests would change each Service")
     .addOption(files("Files, directories, or -").makeOptionMandatory())
     .addOption(recursive())
     .option("-n, --namespace <name>", "Namespace of Services whose manifest names none")
-    .addOption(troupeNamespaceOption())
+    .addOption(createTroupeNamespaceOption())
     .addOption(state())
-    .addOption(loadBalancerClassOption())
+    .addOption(createLoadBalancerClassOption())
     .option("--exit-code", "Also exit with 2 if a Service would change")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`${clusterSelectionHelp}
 
 Simulates kubectl apply, one object at a time in file order, and changes nothing. The plan says so if applying all objects at
@@ -62,12 +62,12 @@ Exit code: 0 the plan is complete; 2 the configuration is invalid or, with --exi
 could not be read.`)
     .action(async (options) => exit(await (await import("./plan.ts")).planCommand(options)))
 
-  serviceOptions(installationOptions(program.command("explain [target...]")))
+  addServiceOptions(addInstallationOptions(program.command("explain [target...]")))
     .description("Explain a Service's address and nodes, or a node's liveness")
     .addOption(state())
-    .addOption(loadBalancerClassOption())
+    .addOption(createLoadBalancerClassOption())
     .option("--socket <path...>", "Also query the speakers at these debug sockets")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`${serviceNamingHelp}
 The explanation is computed from the cluster's objects with the daemons' own rules. Nodes with a speaker Pod count as alive,
 or all nodes if there is no such Pod. In a lab, the speakers are queried too.
@@ -78,7 +78,7 @@ ${clusterSelectionHelp}
 Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pending or not announced, or the node is dead;
 1 the target was not found, or the cluster could not be read.`)
     .action(async (words: string[], options) => {
-      const { type, name } = parseTarget(words, options.state === undefined ? ["service", "node"] : ["service"])
+      const { type, name } = parseCommandTarget(words, options.state === undefined ? ["service", "node"] : ["service"])
       if (type === "node" && name !== undefined)
         return exit(
           await (await import("./explain-node.ts")).explainNodeCommand(name, {
@@ -91,9 +91,9 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
     })
 
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
-  clusterScoped(installationOptions(migrate.command("check")))
+  markClusterScoped(addInstallationOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`
 Reads MetalLB's workloads, Helm values and configuration, and looks for other load balancers (k3s ServiceLB, kube-vip). Reports
 what stays the same, differs, is ignored, is lost, or could not be compared. Changes nothing. Needs administrator rights,

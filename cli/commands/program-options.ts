@@ -1,12 +1,12 @@
 import type { TroupeCommand } from "../command.ts"
-import { clusterScoped, daemonOptions, outputOption, daemonSelectionHelp } from "../connect-options.ts"
+import { markClusterScoped, addDaemonOptions, createOutputOption, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe version` and `troupe completion`. */
 export function addProgramCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  clusterScoped(daemonOptions(program.command("version")))
+  markClusterScoped(addDaemonOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Only the version of this command")
-    .addOption(outputOption())
+    .addOption(createOutputOption())
     .notes(`${daemonSelectionHelp}
 
 Exit code: 0 the versions match; 2 they differ; 1 a daemon did not respond.`)

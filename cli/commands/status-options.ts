@@ -1,6 +1,12 @@
 import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
-import { clusterScoped, daemonOptions, outputOption, waitOptions, daemonSelectionHelp } from "../connect-options.ts"
+import {
+  markClusterScoped,
+  addDaemonOptions,
+  createOutputOption,
+  addWaitOptions,
+  daemonSelectionHelp,
+} from "../connect-options.ts"
 
 const codes = `
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`
@@ -8,9 +14,9 @@ Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be complet
 /** Adds `troupe status` and its subcommands. */
 export function addStatusCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const common = (command: TroupeCommand): TroupeCommand =>
-    waitOptions(daemonOptions(command)).addOption(outputOption())
+    addWaitOptions(addDaemonOptions(command)).addOption(createOutputOption())
 
-  const status = clusterScoped(common(program.command("status")))
+  const status = markClusterScoped(common(program.command("status")))
     .description("Show the health of the installation")
     .notes(`${daemonSelectionHelp}
 ${codes}`)

@@ -7,22 +7,22 @@ import { listCollection } from "../../admin/manifests/cluster.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type DaemonOptions, isWholeCluster, withDaemons } from "../../admin/connect/daemons.ts"
-import { isStructured, printStructured } from "../output.ts"
-import type { Output } from "../connect-options.ts"
-import { describeSession, describeSessions, sessionsIn, type SessionView } from "../../admin/status/bgp.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { describeSession, describeSessions, listSessionViews, type SessionView } from "../../admin/status/bgp.ts"
 import { describeLayer2, describeSpeaker } from "../../admin/status/layer2.ts"
-import { candidatesOf } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { describeSpeakers, describeSummary } from "../../admin/status/speakers.ts"
-import { describeSessionStates, isUp, sessionStateIn } from "../../admin/status/session-states.ts"
-import { gather } from "../../admin/diagnose/gather.ts"
-import { speakerChecks } from "../../admin/status/checks.ts"
-import { clusterChecks } from "../../admin/status/cluster.ts"
-import { readStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
-import { type Check, summarize } from "../../diagnosis/summary.ts"
+import { describeSessionStates, isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
+import { gatherCluster } from "../../admin/diagnose/gather.ts"
+import { checkSpeakers } from "../../admin/status/checks.ts"
+import { checkCluster } from "../../admin/status/cluster.ts"
+import { readSpeakerStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
+import { type Check, summarizeChecks } from "../../diagnosis/summary.ts"
 import { repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
 export interface StatusOptions extends DaemonOptions, WaitOptions {
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 interface Report {
@@ -43,7 +43,7 @@ const withSpeakers = <T>(
   withDaemons(options, async ({ daemons, missing }) => {
     const speakers = daemons.filter(({ component }) => component !== "controller")
     if (speakers.length + missing.length === 0) throw new UserError("No speaker found.")
-    const { answers, silent } = await readStatuses(speakers, () => query)
+    const { answers, silent } = await readSpeakerStatuses(speakers, () => query)
     const errors = [...missing, ...silent.values()]
     if (answers.length === 0)
       throw new UserError(errors.join("\ntroupe: ") + (errors.join().includes("pods/portforward") ? readOnlyHint : ""))
@@ -55,7 +55,7 @@ const speakerReport = (options: StatusOptions): Promise<Report> =>
     const statuses = answers.map(({ status }) => status)
     return {
       statuses,
-      checks: speakerChecks(statuses, errors),
+      checks: checkSpeakers(statuses, errors),
       scope: "this speaker. The rest of the cluster was not checked",
     }
   })
@@ -64,10 +64,10 @@ async function clusterReport(options: StatusOptions): Promise<Report> {
   const place = await selectCluster(options)
   try {
     const gathered = await withCluster(options, (cluster) =>
-      gather(cluster, place, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
+      gatherCluster(cluster, place, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
     )
     if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "No speaker found.")
-    return { statuses: gathered.statuses, ...clusterChecks(gathered) }
+    return { statuses: gathered.statuses, ...checkCluster(gathered) }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
     // The speakers may be reachable although the objects cannot be read.
@@ -84,7 +84,7 @@ async function waitUntilHealthy(
 ): Promise<void> {
   async function isHealthy(): Promise<boolean> {
     try {
-      return summarize((await read(options)).checks).state === "works"
+      return summarizeChecks((await read(options)).checks).state === "works"
     } catch (thrown) {
       if (thrown instanceof UserError) return false
       throw thrown
@@ -101,8 +101,8 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
   const read = (await isWholeCluster(options)) ? clusterReport : speakerReport
   await waitUntilHealthy(options, read)
   const { statuses, checks, scope } = await read(options)
-  const summary = summarize(checks)
-  if (isStructured(options.output)) {
+  const summary = summarizeChecks(checks)
+  if (isStructuredOutput(options.output)) {
     printStructured(
       options.output,
       statuses.map((status) => ({ ...status, services: [] })),
@@ -126,7 +126,7 @@ async function showSpeakers(
   return withSpeakers(
     options,
     async (answers, errors) => {
-      const summary = summarize([...(await show(answers)), ...speakerChecks([], errors)])
+      const summary = summarizeChecks([...(await show(answers)), ...checkSpeakers([], errors)])
       for (const message of [...summary.failed, ...summary.unknown]) printError(`troupe: ${message}`)
       return summary.exitCode
     },
@@ -143,7 +143,7 @@ export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
     options,
     (responses) => {
       const statuses = responses.map(({ status }) => status)
-      if (!isStructured(options.output)) print(describeLayer2(statuses))
+      if (!isStructuredOutput(options.output)) print(describeLayer2(statuses))
       else
         printStructured(
           options.output,
@@ -153,11 +153,11 @@ export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
               service: key,
               ips,
               ...layer2,
-              order: candidatesOf(verdict),
+              order: listCandidates(verdict),
             })),
           ),
         )
-      return speakerChecks(statuses)
+      return checkSpeakers(statuses)
     },
     { services: "all" },
   )
@@ -179,7 +179,7 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
   return showSpeakers(options, async (responses) => {
     const views: SessionView[] = []
     for (const { daemon, status } of responses) {
-      for (const view of sessionsIn(status)) {
+      for (const view of listSessionViews(status)) {
         if (peer !== undefined && view.session.name !== peer) continue
         const routes = options.routes === true ? await fetchBgpRoutes(daemon.at, view.session.name) : null
         views.push(routes === null ? view : { ...view, routes })
@@ -193,7 +193,7 @@ export async function statusBgpCommand(peer: string | undefined, options: Status
     const problems = responses.flatMap(({ status: { node, problem } }) =>
       problem === undefined ? [] : [`FRR on ${node} has not applied the configuration: ${problem}`],
     )
-    if (isStructured(options.output)) printStructured(options.output, views)
+    if (isStructuredOutput(options.output)) printStructured(options.output, views)
     else {
       if (peer !== undefined) print(views.map((view) => describeSession(view, nowMs)).join("\n\n"))
       else print(views.length === 0 ? "no BGP sessions" : describeSessions(views, nowMs))
@@ -215,12 +215,12 @@ function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions)
     const listed = await listCollection(cluster, sessionStateCollection(namespace))
     if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
     const states = listed.objects
-      .map(sessionStateIn)
+      .map(parseSessionState)
       .filter((state) => (peer ?? state.peerName) === state.peerName && (node ?? state.node) === state.node)
     if (peer !== undefined && states.length === 0)
       throw new UserError(`there is no BGPSessionState of a peer ${peer} in ${namespace}`)
-    if (isStructured(options.output)) printStructured(options.output, states)
+    if (isStructuredOutput(options.output)) printStructured(options.output, states)
     else print(states.length === 0 ? "no BGP sessions" : describeSessionStates(states, Date.now()))
-    return states.every(({ bgpStatus }) => isUp(bgpStatus)) ? exitCode.ok : exitCode.failed
+    return states.every(({ bgpStatus }) => isSessionUp(bgpStatus)) ? exitCode.ok : exitCode.failed
   })
 }

@@ -1,16 +1,16 @@
 import type { TroupeCommand } from "../command.ts"
 import {
-  installationOptions,
-  loadBalancerClassOption,
-  serviceOptions,
+  addInstallationOptions,
+  createLoadBalancerClassOption,
+  addServiceOptions,
   clusterSelectionHelp,
 } from "../connect-options.ts"
 
 /** Adds `troupe top`. */
 export function addTopCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  serviceOptions(installationOptions(program.command("top")))
+  addServiceOptions(addInstallationOptions(program.command("top")))
     .description("Show problems, Services and events live in the terminal")
-    .addOption(loadBalancerClassOption())
+    .addOption(createLoadBalancerClassOption())
     .notes(`${clusterSelectionHelp}
 
 Shows the Services of all namespaces unless you use -n or -l. Press / to filter, p for problems only, ? for help, q to quit.

@@ -5,14 +5,14 @@ import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
-import type { Output } from "../connect-options.ts"
-import { table } from "../../admin/status/table.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { formatTable } from "../../admin/status/table.ts"
 import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
-import { isStructured, printStructured } from "../output.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface VersionOptions extends DaemonOptions {
   readonly client?: boolean
-  readonly output: Output
+  readonly output: OutputFormat
 }
 
 interface Running {
@@ -26,11 +26,11 @@ interface Running {
 export async function versionCommand(options: VersionOptions): Promise<number> {
   const errors: string[] = []
   const daemons = options.client !== true && (await hasTarget(options)) ? await running(options, errors) : []
-  if (isStructured(options.output))
+  if (isStructuredOutput(options.output))
     printStructured(options.output, { troupe: pkg.version, node: process.version, daemons })
   else
     print(
-      table([
+      formatTable([
         ["troupe", pkg.version],
         ...daemons.map(({ component, version, locations }) => [component, version, locations.join(", ")]),
       ]),

@@ -1,9 +1,9 @@
 import { mergeHistories } from "../../actors/history/merge.ts"
 import { printError, print } from "../../common/output.ts"
-import type { Output } from "../connect-options.ts"
+import type { OutputFormat } from "../connect-options.ts"
 import { tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { formatEntries } from "./text.ts"
-import { isStructured, printStreamItem } from "../output.ts"
+import { isStructuredOutput, printStreamItem } from "../output.ts"
 
 const waitSeconds = 20
 const retryMs = 2_000
@@ -21,7 +21,7 @@ interface Following {
 }
 
 /** Long-polls one daemon's history. */
-export async function followOne({ daemon, history }: HistoryResponse, on: Following): Promise<void> {
+export async function followDaemonHistory({ daemon, history }: HistoryResponse, on: Following): Promise<void> {
   let after = history.next
   const isOver = () => on.stopped?.aborted === true
   while (!isOver()) {
@@ -41,19 +41,19 @@ export async function followOne({ daemon, history }: HistoryResponse, on: Follow
 export async function printNewEntries(
   responses: readonly HistoryResponse[],
   subjects: readonly string[],
-  output: Output,
+  output: OutputFormat,
 ): Promise<void> {
   let gathered: HistoryResponse[] = []
   const show = () => {
     const entries = mergeHistories(gathered)
     gathered = []
-    if (isStructured(output)) for (const entry of entries) printStreamItem(output, entry)
+    if (isStructuredOutput(output)) for (const entry of entries) printStreamItem(output, entry)
     else print(formatEntries(entries))
   }
   const silent = new Set<string>()
   await Promise.all(
     responses.map((one) =>
-      followOne(one, {
+      followDaemonHistory(one, {
         subjects,
         onEntries(more) {
           silent.delete(one.daemon.name)

@@ -1,12 +1,12 @@
 import fs from "node:fs"
 import { type HistoryEntry, parseHistoryEntry } from "../../actors/history/entry.ts"
-import { type RecordedFact, isFact } from "../../actors/history/facts.ts"
+import { type RecordedFact, isRecordedFact } from "../../actors/history/facts.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 
 /** The history of one process. */
-export interface Recording {
+export interface HistoryRecording {
   readonly name: string
   readonly entries: readonly (HistoryEntry | RecordedFact)[]
 }
@@ -15,7 +15,7 @@ export interface Recording {
  * Reads a file of `--history-dir`, or a `history.json` of `troupe collect`.
  * @throws {UserError} if it is unreadable or has no entries.
  */
-export function readRecording(file: string): Recording {
+export function readRecording(file: string): HistoryRecording {
   let text: string
   try {
     text = fs.readFileSync(file, "utf8")
@@ -31,8 +31,8 @@ export function readRecording(file: string): Recording {
 }
 
 /** Keeps the values that are valid entries or recorded inputs. */
-export const parseRecordedEntries = (values: readonly unknown[]): Recording["entries"] =>
-  values.flatMap((value) => (isFact(value) ? value : (parseHistoryEntry(value) ?? [])))
+export const parseRecordedEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
+  values.flatMap((value) => (isRecordedFact(value) ? value : (parseHistoryEntry(value) ?? [])))
 
 function parsed(line: string): unknown {
   try {

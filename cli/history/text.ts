@@ -1,21 +1,24 @@
-import type { SourcedEntry } from "../../actors/history/merge.ts"
+import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import type { HistoricalState } from "../../actors/history/historical-state.ts"
-import { describeEntry, sourceNameOf } from "../../actors/history/describe.ts"
-import { table } from "../../admin/status/table.ts"
+import { describeHistoryEntry, formatEntrySource } from "../../actors/history/describe.ts"
+import { formatTable } from "../../admin/status/table.ts"
 import { formatLocalTime } from "./time.ts"
 
 /** Formats history entries as a table of local time, daemon and description. */
-export const formatEntries = (entries: readonly SourcedEntry[]): string =>
-  table(entries.map((entry) => [formatLocalTime(entry.atMs), sourceNameOf(entry), describeEntry(entry)]))
+export const formatEntries = (entries: readonly SourcedHistoryEntry[]): string =>
+  formatTable(
+    entries.map((entry) => [formatLocalTime(entry.atMs), formatEntrySource(entry), describeHistoryEntry(entry)]),
+  )
 
 /** Formats the announcements and the failed sessions at one point in time. */
-export function describeMoment({ addresses, sessions }: HistoricalState): string {
+export function describeHistoricalState({ addresses, sessions }: HistoricalState): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []
       : [[ip, services.join(", ") || "-", layer2 ?? "-", bgp.join(", ") || "-"]],
   )
   const down = sessions.filter(({ isUp }) => !isUp).map(({ node, peer }) => `${node} had no BGP session with ${peer}`)
-  const found = rows.length === 0 ? "nothing was announced" : table([["ADDRESS", "SERVICE", "LAYER 2", "BGP"], ...rows])
+  const found =
+    rows.length === 0 ? "nothing was announced" : formatTable([["ADDRESS", "SERVICE", "LAYER 2", "BGP"], ...rows])
   return [found, ...(down.length === 0 ? [] : ["", ...down])].join("\n")
 }

@@ -3,10 +3,10 @@ import { predictAnnouncements, compileActiveConfiguration } from "../../admin/pl
 import type { BGPPeerSpec } from "../../config/facts.ts"
 import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
-import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
-import { type Impact, finding, type MigrationFinding } from "./finding.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import { type MigrationImpact, createFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, isOlderThan } from "./installed.ts"
-import type { Settings } from "./settings.ts"
+import type { WorkloadSettings } from "./settings.ts"
 import type { Workload } from "./workloads.ts"
 
 /** The input of `behaviorFindings`. */
@@ -22,7 +22,7 @@ export interface BehaviorInput {
 /** A rule of the installed MetalLB that Troupe does not have. The versions are from MetalLB's release notes. */
 interface BehaviorChange {
   readonly applies: boolean
-  readonly impact: Impact
+  readonly impact: MigrationImpact
   readonly kind: string
   /** The objects that the change affects. */
   readonly names: readonly string[]
@@ -30,10 +30,14 @@ interface BehaviorChange {
 }
 
 /** Lists the changes of behavior that affect objects of this cluster, and the Services that lose their announcement. */
-export function* behaviorFindings(input: BehaviorInput): Iterable<MigrationFinding> {
+export function* checkBehavior(input: BehaviorInput): Iterable<MigrationFinding> {
   const { installed, speaker } = input
   if (!isOlderThan(installed, "0.17.0") || isOlderThan(installed, "0.13.0"))
-    yield finding("unknown", `MetalLB ${installed.version}`, "Changes of behavior are known only for 0.13 to 0.16.")
+    yield createFinding(
+      "unknown",
+      `MetalLB ${installed.version}`,
+      "Changes of behavior are known only for 0.13 to 0.16.",
+    )
   const ignoredLabel = isOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before
   const before = announcements(input, speaker.before, ignoredLabel)
@@ -43,18 +47,18 @@ export function* behaviorFindings(input: BehaviorInput): Iterable<MigrationFindi
     before,
     ignoredLabel && !ignoresExcludeLabel(settingsAfter),
   ))
-    if (applies && names.length > 0) yield finding(impact, `${kind} ${names.join(", ")}`, text)
+    if (applies && names.length > 0) yield createFinding(impact, `${kind} ${names.join(", ")}`, text)
   for (const service of before.keys())
-    if (!after.has(service)) yield finding("lost", `Service ${service}`, "No node would announce it.")
+    if (!after.has(service)) yield createFinding("lost", `Service ${service}`, "No node would announce it.")
 }
 
-const ignoresExcludeLabel = (settings: Settings): boolean =>
+const ignoresExcludeLabel = (settings: WorkloadSettings): boolean =>
   /^(1|t|true)$/i.test(settings.get("--ignore-exclude-lb") ?? "")
 
 /** Returns the Services that at least one node announces with these settings. */
 function announcements(
   { facts, installed }: BehaviorInput,
-  settings: Settings,
+  settings: WorkloadSettings,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, ServiceAnnouncers> {
   const configuration = compileActiveConfiguration({ ...facts, ignoresExcludeLabel: ignoresLabel }, installed.namespace)
@@ -80,8 +84,8 @@ function behaviorChanges(
     all.filter(matches).map(({ name }) => name)
   const objectNames = (kind: string, matches: (spec: JsonObject) => boolean) =>
     objects
-      .filter((object) => object["kind"] === kind && matches(objectAt(object, "spec")))
-      .map((object) => textOf(objectAt(object, "metadata")["name"]))
+      .filter((object) => object["kind"] === kind && matches(getObjectAt(object, "spec")))
+      .map((object) => asString(getObjectAt(object, "metadata")["name"]))
   const routes = [...announcedBefore.values()].flatMap(({ bgp }) => bgp)
   const getsOtherFamily = (name: string, { peerAddress = "" }: BGPPeerSpec) =>
     routes.some((route) => route.peers.includes(name) && route.prefix.includes(":") !== peerAddress.includes(":"))

@@ -1,19 +1,19 @@
 import type { BgpMode } from "../../config/modes.ts"
-import { type JsonObject, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type LocatedObject, checkManifests } from "../../admin/manifests/check.ts"
-import { idOf, formatObjectId, isMetalLBResource, objectSet } from "../../admin/manifests/objects.ts"
-import { plan } from "../../admin/planning/plan.ts"
-import { impacts, finding, type MigrationFinding } from "./finding.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, createObjectSet } from "../../admin/manifests/objects.ts"
+import { planChanges } from "../../admin/planning/plan.ts"
+import { migrationImpacts, createFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, detectInstallation } from "./installed.ts"
-import { clusterFacts } from "../../admin/manifests/facts.ts"
-import { behaviorFindings } from "./behavior.ts"
-import { deletionFindings } from "./deletions.ts"
-import { ruleFindings, scrapeFindings } from "./monitoring.ts"
-import { limitFindings, podFindings, readWorkloads, settingFindings } from "./workloads.ts"
-import { type Release, releaseIn } from "./release.ts"
+import { buildClusterFacts } from "../../admin/manifests/facts.ts"
+import { checkBehavior } from "./behavior.ts"
+import { checkDeletions } from "./deletions.ts"
+import { checkPrometheusRules, checkScrapeConfiguration } from "./monitoring.ts"
+import { checkResourceLimits, checkPodSpec, readWorkloads, checkSettings } from "./workloads.ts"
+import { type HelmRelease, findHelmRelease } from "./release.ts"
 import { checkEnvironment } from "./environment.ts"
-import { valueFindings } from "./values.ts"
+import { checkHelmValues } from "./values.ts"
 
 /** The result of `troupe migrate check`. */
 export interface MigrationCheck {
@@ -39,56 +39,56 @@ export function checkMigration(
   const installed = detectInstallation(objects)
   const installNamespace = installed?.namespace ?? namespace
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
-  const release = typeof installed?.by === "object" ? releaseIn(objects, installed.by.release) : undefined
+  const release = typeof installed?.by === "object" ? findHelmRelease(objects, installed.by.release) : undefined
   const kept = keptFrr(release)
   // `behaviorFindings` reports AddressPools, which Troupe does not read.
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
-    ...unreadable.map((failure) => finding("unknown", "Cluster", failure)),
+    ...unreadable.map((failure) => createFinding("unknown", "Cluster", failure)),
     ...checkEnvironment(objects),
     ...(installed === undefined ? [] : ofInstallation(installed, release, objects)),
     ...(kept === undefined ? ofFrr(objects, installed) : []),
     ...ofConfiguration(current, installNamespace, kept ?? "native"),
     ...ofServices(current, installNamespace, installed?.loadBalancerClass ?? ""),
   ]
-  const findings = found.toSorted((a, b) => impacts.indexOf(a.impact) - impacts.indexOf(b.impact))
+  const findings = found.toSorted((a, b) => migrationImpacts.indexOf(a.impact) - migrationImpacts.indexOf(b.impact))
   const ready = findings.every(({ impact }) => impact !== "first" && impact !== "lost")
   return omitUndefined({ installed, findings, ready, next: nextStep(installed, release, installNamespace, version) })
 }
 
 function* ofInstallation(
   installed: DetectedInstallation,
-  release: Release | undefined,
+  release: HelmRelease | undefined,
   objects: readonly JsonObject[],
 ): Iterable<MigrationFinding> {
   const { by, namespace } = installed
   const kept = keptFrr(release)
-  if (release !== undefined) yield* [...deletionFindings(release, objects), ...valueFindings(release)]
+  if (release !== undefined) yield* [...checkDeletions(release, objects), ...checkHelmValues(release)]
   else if (by !== "manifests" && by !== "operator")
-    yield finding(
+    yield createFinding(
       "unknown",
       "Helm values and objects",
       "The release is not stored in this namespace. Render the new chart, and check that no pool is pruned.",
     )
   if (by === "manifests" && namespace !== "metallb-system")
-    yield finding(
+    yield createFinding(
       "first",
       `Namespace ${namespace}`,
       "Troupe's manifests use metallb-system. Replace that name in them, or two load balancers would run.",
     )
-  const facts = clusterFacts(objectSet(objects, namespace), namespace)
-  const serviceCount = objects.filter((object) => objectAt(object, "spec")["type"] === "LoadBalancer").length
+  const facts = buildClusterFacts(createObjectSet(objects, namespace), namespace)
+  const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
   for (const workload of readWorkloads(objects, installed, release)) {
-    yield* settingFindings(workload, release)
-    if (release !== undefined || by === "manifests") yield* podFindings(workload, release)
-    yield* limitFindings(workload, serviceCount, release)
-    yield* scrapeFindings(workload, installed, release)
+    yield* checkSettings(workload, release)
+    if (release !== undefined || by === "manifests") yield* checkPodSpec(workload, release)
+    yield* checkResourceLimits(workload, serviceCount, release)
+    yield* checkScrapeConfiguration(workload, installed, release)
     if (workload.component === "speaker")
-      yield* behaviorFindings({ installed, objects, facts, speaker: workload, usesBuiltInBgp: kept === undefined })
+      yield* checkBehavior({ installed, objects, facts, speaker: workload, usesBuiltInBgp: kept === undefined })
   }
-  yield* ruleFindings(objects, release, kept === "frr-k8s")
+  yield* checkPrometheusRules(objects, release, kept === "frr-k8s")
   if (installed.bgp === "frr" && kept === undefined && release?.subchartPath.length)
-    yield finding(
+    yield createFinding(
       "unknown",
       "value speaker.frr.enabled",
       "Helm does not record whether the parent chart sets it. If it does, FRR stays.",
@@ -97,12 +97,13 @@ function* ofInstallation(
 }
 
 function* ofBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
-  if (kept === "frr-k8s") yield finding("same", "BGP backend", "Your own frr-k8s stays.")
+  if (kept === "frr-k8s") yield createFinding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
-    yield finding("same", "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.")
-  else if (bgp === "native") yield finding("same", "BGP backend", "It stays built in. Each session restarts once.")
+    yield createFinding("same", "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.")
+  else if (bgp === "native")
+    yield createFinding("same", "BGP backend", "It stays built in. Each session restarts once.")
   else
-    yield finding(
+    yield createFinding(
       "different",
       "BGP backend",
       `Built-in BGP replaces ${bgp}. A speaker connects after FRR on its node has stopped, so routes can be missing for some seconds (docs/from-metallb.md).`,
@@ -112,10 +113,10 @@ function* ofBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined)
 type KeptFrr = "frr" | "frr-k8s"
 
 /** Returns the FRR backend that the release's values keep. Defaults of MetalLB's chart do not carry over. */
-function keptFrr(release: Release | undefined): KeptFrr | undefined {
+function keptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values
-  if (objectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
-  return objectAt(values, "speaker", "frr")["enabled"] === true ? "frr" : undefined
+  if (getObjectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
+  return getObjectAt(values, "speaker", "frr")["enabled"] === true ? "frr" : undefined
 }
 
 const frrGroup = "frrk8s.metallb.io"
@@ -126,10 +127,10 @@ function* ofFrr(
   installed: DetectedInstallation | undefined,
 ): Iterable<MigrationFinding> {
   for (const object of objects) {
-    const { kind, namespace, name } = idOf(object, "")
-    const extras = textOf(objectAt(object, "data")["extras"]).trim()
+    const { kind, namespace, name } = getObjectId(object, "")
+    const extras = asString(getObjectAt(object, "data")["extras"]).trim()
     if (kind === "ConfigMap" && name === "bgpextras" && extras !== "")
-      yield finding(
+      yield createFinding(
         "lost",
         `ConfigMap ${namespace}/${name}`,
         "Only the FRR sidecar reads it. Set speaker.frr.enabled=true to keep that. BGPPeer annotations can replace most of it (docs/annotations.md).",
@@ -137,23 +138,24 @@ function* ofFrr(
   }
   const own = objects.filter(
     (object) =>
-      object["kind"] === "FRRConfiguration" && !textOf(objectAt(object, "metadata")["name"]).startsWith("metallb-"),
+      object["kind"] === "FRRConfiguration" &&
+      !asString(getObjectAt(object, "metadata")["name"]).startsWith("metallb-"),
   )
   for (const object of own)
-    yield finding(
+    yield createFinding(
       "lost",
-      formatObjectId(idOf(object, "")),
+      formatObjectId(getObjectId(object, "")),
       "It has no effect without frr-k8s. BGPPeer annotations can replace most of it (docs/annotations.md).",
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
   if (!isOfChart || own.length === 0) return
   const dropped = objects.flatMap((object) => {
-    const { name, annotations } = objectAt(object, "metadata")
-    const ofFrr = object["kind"] === "CustomResourceDefinition" && textOf(name).endsWith(`.${frrGroup}`)
-    return ofFrr && textMap(annotations)["helm.sh/resource-policy"] !== "keep" ? textOf(name) : []
+    const { name, annotations } = getObjectAt(object, "metadata")
+    const ofFrr = object["kind"] === "CustomResourceDefinition" && asString(name).endsWith(`.${frrGroup}`)
+    return ofFrr && asStringMap(annotations)["helm.sh/resource-policy"] !== "keep" ? asString(name) : []
   })
   if (dropped.length > 0)
-    yield finding(
+    yield createFinding(
       "first",
       `definitions of ${frrGroup}`,
       "The upgrade can delete these CRDs and all FRRConfigurations. To keep them, run:",
@@ -171,44 +173,44 @@ function* ofConfiguration(
   const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, complete: true })
   for (const { severity, object = "configuration", field, text } of findings)
     if (severity === "error")
-      yield finding("first", object, `Invalid. ${field === undefined ? "" : `${field}: `}${text}`)
-    else if (object.startsWith("ConfigMap") && field === undefined) yield finding("lost", object, text)
+      yield createFinding("first", object, `Invalid. ${field === undefined ? "" : `${field}: `}${text}`)
+    else if (object.startsWith("ConfigMap") && field === undefined) yield createFinding("lost", object, text)
   const counted = Map.groupBy(
     objects.filter((object) => isMetalLBResource(object) && object["kind"] !== undefined && !isReport(object)),
-    ({ kind }) => textOf(kind),
+    ({ kind }) => asString(kind),
   )
   const counts = [...counted].map(([kind, all]) => `${all.length} ${kind}${all.length === 1 ? "" : "s"}`).sort()
   if (counts.length > 0 && valid)
-    yield finding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
+    yield createFinding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
 }
 
 /** Returns true for a status kind. */
-const isReport = ({ kind }: JsonObject): boolean => /Stat(us|e)$/.test(textOf(kind))
+const isReport = ({ kind }: JsonObject): boolean => /Stat(us|e)$/.test(asString(kind))
 
 function* ofServices(
   objects: readonly JsonObject[],
   installNamespace: string,
   loadBalancerClass: string,
 ): Iterable<MigrationFinding> {
-  const { services, unchanged } = plan(objectSet(objects, installNamespace), [], {
+  const { services, unchanged } = planChanges(createObjectSet(objects, installNamespace), [], {
     installNamespace,
     loadBalancerClass,
   })
   const moving = services.filter(({ addresses: { before, after } }) => before.join() !== after.join())
   for (const { service, addresses } of moving)
-    yield finding(
+    yield createFinding(
       "different",
       `Service ${service}`,
       `Its address changes from ${addresses.before.join(", ") || "none"} to ${addresses.after.join(", ") || "none"}. ${addresses.reasons.join("; ")}`,
     )
   const staying = unchanged + services.length - moving.length
   if (staying > 0)
-    yield finding("same", "Services", `With this configuration they keep their addresses (${staying} compared).`)
+    yield createFinding("same", "Services", `With this configuration they keep their addresses (${staying} compared).`)
 }
 
 function nextStep(
   installed: DetectedInstallation | undefined,
-  release: Release | undefined,
+  release: HelmRelease | undefined,
   installNamespace: string,
   version: string,
 ): string {

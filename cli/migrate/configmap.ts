@@ -1,10 +1,10 @@
 import { type Document, parseAllDocuments, parseDocument } from "yaml"
-import { compile } from "../../config/compile.ts"
+import { compileConfiguration } from "../../config/compile.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { checkObject } from "../../admin/manifests/check-object.ts"
-import { clusterFacts } from "../../admin/manifests/facts.ts"
-import { idOf, formatObjectId, keyOfId, objectSet } from "../../admin/manifests/objects.ts"
+import { buildClusterFacts } from "../../admin/manifests/facts.ts"
+import { getObjectId, formatObjectId, toObjectKey, createObjectSet } from "../../admin/manifests/objects.ts"
 import { NameSanitizer } from "./names.ts"
 import { ConversionError, LegacySection } from "./read.ts"
 import { convertToResources } from "./resources.ts"
@@ -34,20 +34,22 @@ export function migrateConfigMap(text: string, onlyData: boolean): Result<Config
       const instead = unknown.length === 0 ? "" : `, only the unknown keys ${unknown.join(", ")}`
       return err(`the configuration has no peers and no address-pools${instead}`)
     }
-    const objects = objectSet(resources, installNamespace)
+    const objects = createObjectSet(resources, installNamespace)
     // Reject duplicate names, because `kubectl apply` would keep only the last.
-    const twice = resources.find((one) => objects.get(keyOfId(idOf(one, installNamespace))) !== one)
+    const twice = resources.find((one) => objects.get(toObjectKey(getObjectId(one, installNamespace))) !== one)
     if (twice)
-      return err(`two entries would become ${formatObjectId(idOf(twice, installNamespace))}. Rename one of them.`)
-    const { configuration, unreadable } = clusterFacts(objects, installNamespace)
+      return err(
+        `two entries would become ${formatObjectId(getObjectId(twice, installNamespace))}. Rename one of them.`,
+      )
+    const { configuration, unreadable } = buildClusterFacts(objects, installNamespace)
     const [refused] = unreadable
     if (refused) return err(`${refused.id.kind} ${refused.id.name}: ${refused.text}`)
-    const compiled = compile(configuration, { mode: "any", namespace: installNamespace })
+    const compiled = compileConfiguration(configuration, { mode: "any", namespace: installNamespace })
     if (!compiled.ok) return err(compiled.error[0]?.text ?? "")
     // The old format allowed names that Kubernetes rejects.
     for (const one of resources)
       for (const { text } of checkObject(one).errors)
-        return err(`${formatObjectId(idOf(one, installNamespace))}: ${text}`)
+        return err(`${formatObjectId(getObjectId(one, installNamespace))}: ${text}`)
     return ok({ resources, changes: names.changes, unknown })
   } catch (thrown) {
     if (thrown instanceof ConversionError) return err(thrown.message)
@@ -60,8 +62,8 @@ function configOf(text: string): { readonly config: string; readonly namespace: 
   const maps = valuesOf(text).filter((value) => isObject(value) && value["kind"] === "ConfigMap")
   if (maps.length === 0) throw new ConversionError("not a configmap")
   const found = maps.flatMap((value) => {
-    const config = textOf(objectAt(value, "data")["config"])
-    return config === "" ? [] : [{ config, namespace: textOf(objectAt(value, "metadata")["namespace"]) }]
+    const config = asString(getObjectAt(value, "data")["config"])
+    return config === "" ? [] : [{ config, namespace: asString(getObjectAt(value, "metadata")["namespace"]) }]
   })
   const [only] = found
   if (only === undefined) throw new ConversionError("bad ConfigMap: no data")
@@ -75,7 +77,7 @@ function valuesOf(text: string): readonly unknown[] {
   const documents = parseAllDocuments(text, { prettyErrors: false, merge: true })
   return (Array.isArray(documents) ? documents : []).flatMap((document) => {
     const value = valueIn(document, "the file")
-    return isObject(value) && value["kind"] === "List" ? listOf(value["items"]) : [value]
+    return isObject(value) && value["kind"] === "List" ? asArray(value["items"]) : [value]
   })
 }
 

@@ -1,8 +1,8 @@
-import { idOf, formatObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
-import { type JsonObject, objectAt } from "../../kubernetes/client/json.ts"
-import { definitions } from "../../kubernetes/resources/definitions.ts"
-import { finding, type MigrationFinding } from "./finding.ts"
-import type { Release } from "./release.ts"
+import { getObjectId, formatObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
+import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
+import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
+import { createFinding, type MigrationFinding } from "./finding.ts"
+import type { HelmRelease } from "./release.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
 
@@ -30,7 +30,7 @@ const upstreamTemplates =
   /^charts\/(crds|frr-k8s)\/|^templates\/(controller|exclude-l2-config|networkpolicy|podmonitor|prometheusrules|psp|rbac|service-accounts|servicemonitor|speaker|webhooks)\.yaml$/
 
 /** Lists the objects that Helm deletes when Troupe's chart replaces MetalLB's. `liveObjects` may carry a keep policy. */
-export function* deletionFindings(release: Release, liveObjects: readonly JsonObject[]): Iterable<MigrationFinding> {
+export function* checkDeletions(release: HelmRelease, liveObjects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const { name, chart, subchartPath, objects, parentObjects } = release
   const kept = new Set(
     [...liveObjects, ...parentObjects, ...objects.map(({ object }) => object)].filter(hasKeepPolicy).map(describe),
@@ -43,7 +43,7 @@ export function* deletionFindings(release: Release, liveObjects: readonly JsonOb
 
   if (subchartPath.length > 0) {
     const endangered = deletable(parentObjects)
-    yield finding(
+    yield createFinding(
       "first",
       `Helm release ${name}`,
       `MetalLB is a subchart of the chart ${chart}. Change that dependency. Do not upgrade the release to Troupe's chart itself, ` +
@@ -56,24 +56,26 @@ export function* deletionFindings(release: Release, liveObjects: readonly JsonOb
   )
   const [lost, obsolete] = [added, upstream].map((group) => deletable(group.map(({ object }) => object)))
   if (lost)
-    yield finding(
+    yield createFinding(
       "first",
       `Objects of the chart ${chart}`,
       `Helm would delete ${lost}. Annotate them with helm.sh/resource-policy=keep.`,
     )
-  if (obsolete) yield finding("different", "Objects that only MetalLB needs", `Helm deletes ${obsolete}.`)
+  if (obsolete) yield createFinding("different", "Objects that only MetalLB needs", `Helm deletes ${obsolete}.`)
 }
 
-function isReplaced({ template, object }: Release["objects"][number], { values }: Release): boolean {
-  const { kind, name } = idOf(object, "")
+function isReplaced({ template, object }: HelmRelease["objects"][number], { values }: HelmRelease): boolean {
+  const { kind, name } = getObjectId(object, "")
   if (kind === "CustomResourceDefinition")
-    return name.endsWith(".frrk8s.metallb.io") || definitions.some(({ metadata }) => metadata.name === name)
+    return (
+      name.endsWith(".frrk8s.metallb.io") || customResourceDefinitions.some(({ metadata }) => metadata.name === name)
+    )
   if (template.startsWith("charts/") || !upstreamTemplates.test(template)) return false
-  if (name.endsWith("-frr-startup")) return objectAt(values, "speaker", "frr")["enabled"] === true
+  if (name.endsWith("-frr-startup")) return getObjectAt(values, "speaker", "frr")["enabled"] === true
   return replacedNames[kind]?.test(name) === true
 }
 
 const hasKeepPolicy = (object: JsonObject): boolean =>
-  objectAt(object, "metadata", "annotations")["helm.sh/resource-policy"] === "keep"
+  getObjectAt(object, "metadata", "annotations")["helm.sh/resource-policy"] === "keep"
 
-const describe = (object: JsonObject): string => formatObjectId({ ...idOf(object, ""), namespace: "" })
+const describe = (object: JsonObject): string => formatObjectId({ ...getObjectId(object, ""), namespace: "" })

@@ -1,18 +1,18 @@
 import { parse } from "yaml"
-import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
-import { formatObjectId, idOf } from "../../admin/manifests/objects.ts"
-import { finding, type MigrationFinding } from "./finding.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
+import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
+import { createFinding, type MigrationFinding } from "./finding.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
 export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const of = (kind: string) => objects.filter((object) => object["kind"] === kind)
-  const name = (object: JsonObject) => formatObjectId(idOf(object, ""))
+  const name = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
 
   const klipper = of("DaemonSet").find(
-    (one) => textMap(objectAt(one, "metadata")["labels"])["svccontroller.k3s.cattle.io/svcname"] !== undefined,
+    (one) => asStringMap(getObjectAt(one, "metadata")["labels"])["svccontroller.k3s.cattle.io/svcname"] !== undefined,
   )
   if (klipper !== undefined)
-    yield finding(
+    yield createFinding(
       "first",
       "k3s ServiceLB",
       "It manages the same Services, and would overwrite their addresses. Start the k3s servers with --disable=servicelb",
@@ -20,16 +20,16 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
 
   const vip = [...of("DaemonSet"), ...of("Pod")].find((one) => containersOf(one).some(servesByKubeVip))
   if (vip !== undefined)
-    yield finding(
+    yield createFinding(
       "first",
       `kube-vip, ${name(vip)}`,
       "It manages the same Services, and would overwrite their addresses. Set its variable svc_enable to false",
     )
 
-  const proxy = of("ConfigMap").find((one) => objectAt(one, "metadata")["name"] === "kube-proxy")
-  const configuration = yamlOf(textOf(objectAt(proxy, "data")["config.conf"]))
-  if (configuration["mode"] === "ipvs" && objectAt(configuration, "ipvs")["strictARP"] !== true)
-    yield finding(
+  const proxy = of("ConfigMap").find((one) => getObjectAt(one, "metadata")["name"] === "kube-proxy")
+  const configuration = yamlOf(asString(getObjectAt(proxy, "data")["config.conf"]))
+  if (configuration["mode"] === "ipvs" && getObjectAt(configuration, "ipvs")["strictARP"] !== true)
+    yield createFinding(
       "first",
       "kube-proxy",
       "It runs in IPVS mode without strictARP, so every node answers ARP for every address. Set ipvs.strictARP to true in ConfigMap kube-system/kube-proxy, and restart kube-proxy",
@@ -39,20 +39,20 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
   const layer2 = of("L2Advertisement")
   const clouds = new Set(
     of("Node").flatMap(
-      (node) => /^(aws|gce|azure|digitalocean|oci):/.exec(textOf(objectAt(node, "spec")["providerID"]))?.[1] ?? [],
+      (node) => /^(aws|gce|azure|digitalocean|oci):/.exec(asString(getObjectAt(node, "spec")["providerID"]))?.[1] ?? [],
     ),
   )
   if (layer2.length > 0 && clouds.size > 0)
-    yield finding(
+    yield createFinding(
       "different",
       `nodes at ${[...clouds].join(", ")}`,
       "Cloud networks drop ARP for addresses that they did not assign. Layer 2 mode works with neither MetalLB nor Troupe.",
     )
   const wireless = layer2.flatMap((one) =>
-    listOf(objectAt(one, "spec")["interfaces"]).filter((each) => textOf(each).startsWith("wl")),
+    asArray(getObjectAt(one, "spec")["interfaces"]).filter((each) => asString(each).startsWith("wl")),
   )
   if (wireless.length > 0)
-    yield finding(
+    yield createFinding(
       "different",
       `interface ${wireless.join(", ")}`,
       "Many Wi-Fi access points drop ARP replies for additional addresses. Layer 2 mode then works with neither MetalLB nor Troupe.",
@@ -61,17 +61,17 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
 
 /** Returns the containers of a Pod or of a workload's Pod template. */
 const containersOf = (object: JsonObject): readonly JsonObject[] =>
-  [objectAt(object, "spec"), objectAt(object, "spec", "template", "spec")].flatMap(({ containers }) =>
-    listOf(containers).filter(isObject),
+  [getObjectAt(object, "spec"), getObjectAt(object, "spec", "template", "spec")].flatMap(({ containers }) =>
+    asArray(containers).filter(isObject),
   )
 
 const servesByKubeVip = ({ image, env }: JsonObject): boolean =>
-  textOf(image).includes("kube-vip/kube-vip") &&
-  listOf(env).some((one) => objectAt(one)["name"] === "svc_enable" && objectAt(one)["value"] === "true")
+  asString(image).includes("kube-vip/kube-vip") &&
+  asArray(env).some((one) => getObjectAt(one)["name"] === "svc_enable" && getObjectAt(one)["value"] === "true")
 
 function yamlOf(text: string): JsonObject {
   try {
-    return objectAt(parse(text, { prettyErrors: false }))
+    return getObjectAt(parse(text, { prettyErrors: false }))
   } catch {
     return {}
   }

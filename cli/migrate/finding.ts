@@ -4,13 +4,13 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
  * The categories of findings, in output order. `first` requires an action before the migration, and `unknown` could not
  * be compared.
  */
-export const impacts = ["first", "lost", "ignored", "different", "unknown", "same"] as const
+export const migrationImpacts = ["first", "lost", "ignored", "different", "unknown", "same"] as const
 /** The category of a finding. */
-export type Impact = (typeof impacts)[number]
+export type MigrationImpact = (typeof migrationImpacts)[number]
 
 /** One result of `troupe migrate check` or `troupe check --pre`. */
 export interface MigrationFinding {
-  readonly impact: Impact
+  readonly impact: MigrationImpact
   /** The subject, such as `ConfigMap metallb-system/bgpextras` or `value speaker.frr.enabled`. */
   readonly subject: string
   /** The explanation, in one or two sentences. */
@@ -20,5 +20,9 @@ export interface MigrationFinding {
 }
 
 /** Builds a finding from its category, subject, explanation and optional remedy. */
-export const finding = (impact: Impact, subject: string, text: string, command?: string): MigrationFinding =>
-  omitUndefined({ impact, subject, text, command })
+export const createFinding = (
+  impact: MigrationImpact,
+  subject: string,
+  text: string,
+  command?: string,
+): MigrationFinding => omitUndefined({ impact, subject, text, command })

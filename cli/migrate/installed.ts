@@ -1,10 +1,10 @@
-import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../kubernetes/client/json.ts"
-import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 
 /** The two daemons, by their container names. */
-export const components = ["controller", "speaker"] as const
+export const metallbComponents = ["controller", "speaker"] as const
 /** The name of a daemon. */
-export type Component = (typeof components)[number]
+export type MetallbComponent = (typeof metallbComponents)[number]
 
 /** An installation of MetalLB or Troupe, as read from its workloads. */
 export interface DetectedInstallation {
@@ -21,15 +21,15 @@ export interface DetectedInstallation {
 
 /** Finds the installation by its speaker DaemonSet, in any namespace. Returns undefined if there is none. */
 export function detectInstallation(objects: readonly JsonObject[]): DetectedInstallation | undefined {
-  const speaker = objects.find((object) => daemonContainer(object, "speaker") !== undefined)
+  const speaker = objects.find((object) => findDaemonContainer(object, "speaker") !== undefined)
   if (speaker === undefined) return undefined
-  const container = daemonContainer(speaker, "speaker") ?? {}
-  const metadata = objectAt(speaker, "metadata")
-  const namespace = textOf(metadata["namespace"])
-  const image = textOf(container["image"])
-  const release = textMap(metadata["annotations"])["meta.helm.sh/release-name"]
-  const owners = listOf(metadata["ownerReferences"]).filter(isObject)
-  const isOfChart = textMap(metadata["labels"])["helm.sh/chart"] !== undefined
+  const container = findDaemonContainer(speaker, "speaker") ?? {}
+  const metadata = getObjectAt(speaker, "metadata")
+  const namespace = asString(metadata["namespace"])
+  const image = asString(container["image"])
+  const release = asStringMap(metadata["annotations"])["meta.helm.sh/release-name"]
+  const owners = asArray(metadata["ownerReferences"]).filter(isObject)
+  const isOfChart = asStringMap(metadata["labels"])["helm.sh/chart"] !== undefined
   const byOthers = owners.some(({ kind }) => kind === "MetalLB") ? "operator" : isOfChart ? "chart" : "manifests"
   return {
     namespace,
@@ -37,18 +37,18 @@ export function detectInstallation(objects: readonly JsonObject[]): DetectedInst
     isTroupe: image.includes("troupe"),
     by: release === undefined ? byOthers : { release },
     bgp: bgpOf(speaker, container),
-    loadBalancerClass: loadBalancerClassIn(objects, namespace),
+    loadBalancerClass: findLoadBalancerClass(objects, namespace),
   }
 }
 
 /** Returns the containers of a workload's Pod template. */
-export const containersOf = (workload: JsonObject | undefined): readonly JsonObject[] =>
-  listOf(objectAt(workload, "spec", "template", "spec")["containers"]).filter(isObject)
+export const listContainers = (workload: JsonObject | undefined): readonly JsonObject[] =>
+  asArray(getObjectAt(workload, "spec", "template", "spec")["containers"]).filter(isObject)
 
 /** Returns the container of this daemon, or undefined if the object is not its Deployment or DaemonSet. */
-export const daemonContainer = (workload: JsonObject, component: Component): JsonObject | undefined =>
+export const findDaemonContainer = (workload: JsonObject, component: MetallbComponent): JsonObject | undefined =>
   workload["kind"] === (component === "speaker" ? "DaemonSet" : "Deployment")
-    ? containersOf(workload).find(({ name }) => name === component || name === `metallb-${component}`)
+    ? listContainers(workload).find(({ name }) => name === component || name === `metallb-${component}`)
     : undefined
 
 /** Compares the installed version with one such as `0.14.9`. Returns false if the image's tag is not a version. */
@@ -58,8 +58,8 @@ export function isOlderThan({ version }: DetectedInstallation, other: string): b
 }
 
 function bgpOf(speaker: JsonObject, container: JsonObject): DetectedInstallation["bgp"] {
-  const type = listOf(container["env"]).find((one) => objectAt(one)["name"] === "METALLB_BGP_TYPE")
-  const value = textOf(objectAt(type)["value"])
+  const type = asArray(container["env"]).find((one) => getObjectAt(one)["name"] === "METALLB_BGP_TYPE")
+  const value = asString(getObjectAt(type)["value"])
   if (value.startsWith("frr-k8s")) return "frr-k8s"
-  return value === "frr" || containersOf(speaker).some(({ name }) => name === "frr") ? "frr" : "native"
+  return value === "frr" || listContainers(speaker).some(({ name }) => name === "frr") ? "frr" : "native"
 }

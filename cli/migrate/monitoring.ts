@@ -1,43 +1,43 @@
-import { idOf, formatObjectId } from "../../admin/manifests/objects.ts"
-import { type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
-import { finding, type MigrationFinding } from "./finding.ts"
+import { getObjectId, formatObjectId } from "../../admin/manifests/objects.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import { createFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, isOlderThan } from "./installed.ts"
-import type { Release } from "./release.ts"
-import { effectiveValue } from "./settings.ts"
+import type { HelmRelease } from "./release.ts"
+import { getEffectiveValue } from "./settings.ts"
 import type { Workload } from "./workloads.ts"
 
 /** Compares the metrics endpoint and the scrape annotations of a daemon. */
-export function* scrapeFindings(
+export function* checkScrapeConfiguration(
   workload: Workload,
   installed: DetectedInstallation,
-  release: Release | undefined,
+  release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const { component, live, before, after } = workload
   const wasHttp = isOlderThan(installed, "0.16.0")
   const oldPort = before.get("--port") ?? (wasHttp ? "7472" : "9120")
-  const port = after && effectiveValue(component, after, "--port")
+  const port = after && getEffectiveValue(component, after, "--port")
   if (wasHttp)
-    yield finding(
+    yield createFinding(
       "different",
       `${component} metrics`,
       `HTTP port ${oldPort} becomes HTTPS port ${port ?? "9120 by default"}, named metricshttps, and needs a token. Update your own scrape configuration (docs/monitoring.md).`,
     )
-  const annotations = objectAt(live, "spec", "template", "metadata", "annotations")
+  const annotations = getObjectAt(live, "spec", "template", "metadata", "annotations")
   if (annotations["prometheus.io/scrape"] !== "true" || port === undefined) return
   const isGenerated =
-    installed.by === "manifests" || objectAt(release?.values, "prometheus")["scrapeAnnotations"] === true
+    installed.by === "manifests" || getObjectAt(release?.values, "prometheus")["scrapeAnnotations"] === true
   const next: JsonObject = {
     ...annotations,
     ...(isGenerated && { "prometheus.io/port": port, "prometheus.io/scheme": "https" }),
-    ...objectAt(release?.values, component, "podAnnotations"),
+    ...getObjectAt(release?.values, component, "podAnnotations"),
   }
   const endpointOf = (all: JsonObject, defaultPort: string) =>
-    `${textOf(all["prometheus.io/scheme"]) || "http"} port ${textOf(all["prometheus.io/port"]) || defaultPort}`
+    `${asString(all["prometheus.io/scheme"]) || "http"} port ${asString(all["prometheus.io/port"]) || defaultPort}`
   const [from, to, served] = [endpointOf(annotations, oldPort), endpointOf(next, port), `https port ${port}`]
   const subject = `${component} scrape annotations`
-  if (to !== served) yield finding("first", subject, `They point to ${to}. Change them to ${served}.`)
-  else if (from === to) yield finding("same", subject, `They point to ${to}.`)
-  else yield finding("different", subject, `They change from ${from} to ${to}.`)
+  if (to !== served) yield createFinding("first", subject, `They point to ${to}. Change them to ${served}.`)
+  else if (from === to) yield createFinding("same", subject, `They point to ${to}.`)
+  else yield createFinding("different", subject, `They change from ${from} to ${to}.`)
 }
 
 /** The `metallb_` metrics that Troupe exports. */
@@ -51,37 +51,38 @@ const exportedMetrics = [
 ]
 
 /** Checks the metric names in the user's PrometheusRules. `keepsFrrK8s`: an external frr-k8s goes on exporting its own. */
-export function* ruleFindings(
+export function* checkPrometheusRules(
   objects: readonly JsonObject[],
-  release: Release | undefined,
+  release: HelmRelease | undefined,
   keepsFrrK8s: boolean,
 ): Iterable<MigrationFinding> {
   const isOfChart = (object: JsonObject) =>
     release?.objects.some(
       (rendered) =>
-        rendered.object["kind"] === object["kind"] && idOf(rendered.object, "").name === idOf(object, "").name,
+        rendered.object["kind"] === object["kind"] &&
+        getObjectId(rendered.object, "").name === getObjectId(object, "").name,
     ) === true
   const rulesBySource = new Map(
     objects
       .filter((object) => object["kind"] === "PrometheusRule" && !isOfChart(object))
       .map((object) => [
-        formatObjectId(idOf(object, "")),
-        listOf(objectAt(object, "spec")["groups"]).flatMap((group) => listOf(objectAt(group)["rules"])),
+        formatObjectId(getObjectId(object, "")),
+        asArray(getObjectAt(object, "spec")["groups"]).flatMap((group) => asArray(getObjectAt(group)["rules"])),
       ]),
   ).set("value prometheus.prometheusRule.extraAlerts", [
-    ...listOf(objectAt(release?.values, "prometheus", "prometheusRule")["extraAlerts"]),
+    ...asArray(getObjectAt(release?.values, "prometheus", "prometheusRule")["extraAlerts"]),
   ])
-  const recorded = new Set([...rulesBySource.values()].flat().map((rule) => objectAt(rule)["record"]))
+  const recorded = new Set([...rulesBySource.values()].flat().map((rule) => getObjectAt(rule)["record"]))
   const isAvailable = (name: string) =>
     recorded.has(name) ||
     (keepsFrrK8s && name.startsWith("frrk8s_")) ||
     exportedMetrics.some((pattern) => pattern.test(name))
   for (const [source, rules] of rulesBySource) {
-    const names = [...new Set(rules.flatMap((rule) => metricNames(textOf(objectAt(rule)["expr"]))))]
+    const names = [...new Set(rules.flatMap((rule) => metricNames(asString(getObjectAt(rule)["expr"]))))]
     const missing = names.filter((name) => !isAvailable(name))
     const hint = missing.some((name) => name.startsWith("frrk8s_")) ? " Replace the prefix frrk8s_ with metallb_." : ""
-    if (missing.length > 0) yield finding("lost", source, `Troupe does not export ${missing.join(", ")}.${hint}`)
-    else if (names.length > 0) yield finding("same", source, `The metric names stay (${names.length} compared).`)
+    if (missing.length > 0) yield createFinding("lost", source, `Troupe does not export ${missing.join(", ")}.${hint}`)
+    else if (names.length > 0) yield createFinding("same", source, `The metric names stay (${names.length} compared).`)
   }
 }
 

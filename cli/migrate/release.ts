@@ -1,10 +1,17 @@
 import { gunzipSync } from "node:zlib"
 import { parseManifests } from "../../admin/manifests/parse.ts"
-import { isObject, type JsonObject, objectAt, parseJson, textMap, textOf } from "../../kubernetes/client/json.ts"
-import { daemonContainer } from "./installed.ts"
+import {
+  isObject,
+  type JsonObject,
+  getObjectAt,
+  parseJson,
+  asStringMap,
+  asString,
+} from "../../kubernetes/client/json.ts"
+import { findDaemonContainer } from "./installed.ts"
 
 /** MetalLB's part of a Helm release. */
-export interface Release {
+export interface HelmRelease {
   readonly name: string
   /** Name of the top-level chart. */
   readonly chart: string
@@ -22,19 +29,19 @@ export interface Release {
 const maxBytes = 64 * 1024 * 1024
 
 /** Reads the newest deployed revision from Helm's Secrets. Returns undefined if it is missing or has no speaker. */
-export function releaseIn(secrets: readonly JsonObject[], name: string): Release | undefined {
+export function findHelmRelease(secrets: readonly JsonObject[], name: string): HelmRelease | undefined {
   const [newest] = secrets
     .filter(({ type }) => type === "helm.sh/release.v1")
-    .map((secret) => ({ secret, labels: textMap(objectAt(secret, "metadata")["labels"]) }))
+    .map((secret) => ({ secret, labels: asStringMap(getObjectAt(secret, "metadata")["labels"]) }))
     .filter(({ labels }) => labels["name"] === name && labels["status"] === "deployed")
     .sort((a, b) => Number(b.labels["version"]) - Number(a.labels["version"]))
-  const record = decodeRecord(textOf(objectAt(newest?.secret, "data")["release"]))
+  const record = decodeRecord(asString(getObjectAt(newest?.secret, "data")["release"]))
   const rendered = parseManifests(
-    textOf(record["manifest"])
+    asString(record["manifest"])
       .split(/^# Source: /m)
       .map((part) => ({ name: part.slice(0, part.indexOf("\n")), text: `#${part}` })),
   ).manifests
-  const speaker = rendered.find(({ object }) => daemonContainer(object, "speaker") !== undefined)
+  const speaker = rendered.find(({ object }) => findDaemonContainer(object, "speaker") !== undefined)
   if (speaker === undefined) return undefined
   const [directory = ""] = speaker.file.split("/templates/")
   const [chart = "", ...subchartPath] = directory.split("/charts/")
@@ -42,12 +49,12 @@ export function releaseIn(secrets: readonly JsonObject[], name: string): Release
     file.startsWith(`${directory}/`) ? "own" : "parent",
   )
   const inherited =
-    subchartPath.length === 0 ? {} : withoutChangedDefaults(objectAt(record, "chart", "values", ...subchartPath))
+    subchartPath.length === 0 ? {} : withoutChangedDefaults(getObjectAt(record, "chart", "values", ...subchartPath))
   return {
     name,
     chart,
     subchartPath,
-    values: mergeValues(inherited, objectAt(record, "config", ...subchartPath)),
+    values: mergeValues(inherited, getObjectAt(record, "config", ...subchartPath)),
     objects: own.map(({ file, object }) => ({ template: file.slice(directory.length + 1), object })),
     parentObjects: parent.map(({ object }) => object),
   }
@@ -57,7 +64,7 @@ export function releaseIn(secrets: readonly JsonObject[], name: string): Release
 function decodeRecord(data: string): JsonObject {
   try {
     const packed = Buffer.from(Buffer.from(data, "base64").toString("latin1"), "base64")
-    return objectAt(parseJson(gunzipSync(packed, { maxOutputLength: maxBytes }).toString("utf8")))
+    return getObjectAt(parseJson(gunzipSync(packed, { maxOutputLength: maxBytes }).toString("utf8")))
   } catch {
     return {}
   }
@@ -68,7 +75,7 @@ function decodeRecord(data: string): JsonObject {
  * default differs, assume that the parent does not set the key. That reports a change too many rather than too few.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
-  const { metricsPort } = objectAt(values, "prometheus")
+  const { metricsPort } = getObjectAt(values, "prometheus")
   return mergeValues(values, {
     speaker: { frr: { enabled: false } },
     prometheus: metricsPort === 7472 ? { metricsPort: null } : {},
@@ -77,7 +84,7 @@ function withoutChangedDefaults(values: JsonObject): JsonObject {
 
 function mergeValues(base: JsonObject, overrides: JsonObject): JsonObject {
   const merged = Object.entries(overrides).map(
-    ([key, value]) => [key, isObject(value) ? mergeValues(objectAt(base, key), value) : value] as const,
+    ([key, value]) => [key, isObject(value) ? mergeValues(getObjectAt(base, key), value) : value] as const,
   )
   return { ...base, ...Object.fromEntries(merged) }
 }

@@ -1,34 +1,41 @@
 import { controllerFlags, speakerFlags } from "../../daemon/flags/daemon.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf, textsOf } from "../../kubernetes/client/json.ts"
-import type { Component } from "./installed.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asString,
+  asStringArray,
+} from "../../kubernetes/client/json.ts"
+import type { MetallbComponent } from "./installed.ts"
 
 /**
  * Flags (`--log-level`) and environment variables (`GOGC`) of a daemon, with their values. A variable that stands for a flag
  * is listed as that flag. A value from the downward API is its field path.
  */
-export type Settings = ReadonlyMap<string, string>
+export type WorkloadSettings = ReadonlyMap<string, string>
 
 const flags = { controller: controllerFlags, speaker: speakerFlags }
 
 /** Returns the definition of a setting, or undefined if it is not a flag of Troupe. */
-export const findFlag = (component: Component, setting: string) =>
+export const findFlag = (component: MetallbComponent, setting: string) =>
   flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(setting))
 
 /** Reads the settings from a container's `command`, `args` and `env`. */
-export function readSettings(component: Component, container: JsonObject): Settings {
+export function readSettings(component: MetallbComponent, container: JsonObject): WorkloadSettings {
   const settings = new Map<string, string>()
   function set(setting: string, value: string): void {
     const flag = findFlag(component, setting)
     settings.set(flag === undefined ? setting : `--${flag.name}`, value)
   }
-  for (const { name, value, valueFrom } of listOf(container["env"]).filter(isObject))
+  for (const { name, value, valueFrom } of asArray(container["env"]).filter(isObject))
     set(
-      textOf(name),
+      asString(name),
       isObject(valueFrom)
-        ? textOf(objectAt(valueFrom, "fieldRef")["fieldPath"]) || JSON.stringify(valueFrom)
-        : textOf(value),
+        ? asString(getObjectAt(valueFrom, "fieldRef")["fieldPath"]) || JSON.stringify(valueFrom)
+        : asString(value),
     )
-  const words = [...textsOf(container["command"]), ...textsOf(container["args"])]
+  const words = [...asStringArray(container["command"]), ...asStringArray(container["args"])]
   for (const [index, word] of words.entries()) {
     const [, name, value] = /^--?([^=]+)(?:=(.*))?$/s.exec(word) ?? []
     const next = words[index + 1]
@@ -38,7 +45,7 @@ export function readSettings(component: Component, container: JsonObject): Setti
 }
 
 /** Returns the chart values that set one flag each, by flag. */
-export const valueKeys = (component: Component): Readonly<Record<string, string>> => ({
+export const getHelmValueKeys = (component: MetallbComponent): Readonly<Record<string, string>> => ({
   "--port": "prometheus.metricsPort",
   "--health-probe-port": `${component}.livenessProbe.port`,
   "--log-level": `${component}.logLevel`,
@@ -72,14 +79,14 @@ export interface ChartInput {
  * Predicts the settings that Troupe's chart gives a daemon for MetalLB's values. Without `chart`, returns those of the plain
  * manifests. A test compares the result with Helm's output.
  */
-export function predictSettings(component: Component, chart?: ChartInput): Settings {
+export function predictSettings(component: MetallbComponent, chart?: ChartInput): WorkloadSettings {
   const value = (key: string): string => {
-    const found = key.split(".").reduce<unknown>((at, name) => objectAt(at)[name], chart?.values)
-    return typeof found === "number" || found === true ? String(found) : textOf(found)
+    const found = key.split(".").reduce<unknown>((at, name) => getObjectAt(at)[name], chart?.values)
+    return typeof found === "number" || found === true ? String(found) : asString(found)
   }
   const { prefix, labels } = namesOf(chart)
-  const own = objectAt(chart?.values, component)
-  const hasGossip = objectAt(chart?.values, "speaker", "memberlist")["enabled"] !== false
+  const own = getObjectAt(chart?.values, component)
+  const hasGossip = getObjectAt(chart?.values, "speaker", "memberlist")["enabled"] !== false
   const secretKey = `${component}MetricsTLSSecret`
   const defaults = {
     "--pod-name": "metadata.name",
@@ -98,7 +105,7 @@ export function predictSettings(component: Component, chart?: ChartInput): Setti
           "--ml-secret-key-path": "/etc/ml_secret_key",
         }),
   }
-  const fromValues = Object.entries(valueKeys(component)).map(([flag, key]) => [flag, value(key)] as const)
+  const fromValues = Object.entries(getHelmValueKeys(component)).map(([flag, key]) => [flag, value(key)] as const)
   const isRendered = (setting: string) =>
     setting === "--bgp-debounce-timeout"
       ? defaults.METALLB_BGP_TYPE === "frr"
@@ -113,12 +120,15 @@ export function predictSettings(component: Component, chart?: ChartInput): Setti
 function namesOf(chart: ChartInput | undefined): { readonly prefix: string; readonly labels: string } {
   if (chart === undefined) return { prefix: "", labels: "app=metallb,component=speaker" }
   const { releaseName, chartName, values } = chart
-  const name = textOf(values["nameOverride"]) || chartName
+  const name = asString(values["nameOverride"]) || chartName
   const fullName =
-    textOf(values["fullnameOverride"]) || (releaseName.includes(name) ? releaseName : `${releaseName}-${name}`)
+    asString(values["fullnameOverride"]) || (releaseName.includes(name) ? releaseName : `${releaseName}-${name}`)
   return { prefix: `${fullName}-`, labels: `app.kubernetes.io/name=${name},app.kubernetes.io/component=speaker` }
 }
 
 /** Returns the value that a setting has, or its default. */
-export const effectiveValue = (component: Component, settings: Settings, setting: string): string | undefined =>
-  settings.get(setting) ?? findFlag(component, setting)?.default
+export const getEffectiveValue = (
+  component: MetallbComponent,
+  settings: WorkloadSettings,
+  setting: string,
+): string | undefined => settings.get(setting) ?? findFlag(component, setting)?.default

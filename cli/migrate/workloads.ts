@@ -1,47 +1,62 @@
-import { speakerMemoryMib } from "../../daemon/memory-limit.ts"
-import { isObject, type JsonObject, listOf, objectAt, parseJson, textOf } from "../../kubernetes/client/json.ts"
-import { finding, type MigrationFinding } from "./finding.ts"
-import { type Component, components, containersOf, daemonContainer, type DetectedInstallation } from "./installed.ts"
-import type { Release } from "./release.ts"
-import { effectiveValue, findFlag, predictSettings, readSettings, type Settings, valueKeys } from "./settings.ts"
-import { isSet, setOption } from "./values.ts"
+import { estimateSpeakerMemoryMib } from "../../daemon/memory-limit.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, parseJson, asString } from "../../kubernetes/client/json.ts"
+import { createFinding, type MigrationFinding } from "./finding.ts"
+import {
+  type MetallbComponent,
+  metallbComponents,
+  listContainers,
+  findDaemonContainer,
+  type DetectedInstallation,
+} from "./installed.ts"
+import type { HelmRelease } from "./release.ts"
+import {
+  getEffectiveValue,
+  findFlag,
+  predictSettings,
+  readSettings,
+  type WorkloadSettings,
+  getHelmValueKeys,
+} from "./settings.ts"
+import { isValueSet, formatHelmSetOption } from "./values.ts"
 
 /** The Deployment or DaemonSet of a daemon, before and after the migration. */
 export interface Workload {
-  readonly component: Component
+  readonly component: MetallbComponent
   readonly live: JsonObject
   /** The manifest that Helm or kubectl applied last, or `live` if it is not recorded. */
   readonly applied: JsonObject
-  readonly before: Settings
+  readonly before: WorkloadSettings
   /** Undefined if the chart's values are not in the cluster. */
-  readonly after: Settings | undefined
+  readonly after: WorkloadSettings | undefined
 }
 
 /** Finds MetalLB's workloads, and predicts their settings after the migration. */
 export function readWorkloads(
   objects: readonly JsonObject[],
   { namespace, by }: DetectedInstallation,
-  release: Release | undefined,
+  release: HelmRelease | undefined,
 ): readonly Workload[] {
-  return components.flatMap((component) => {
+  return metallbComponents.flatMap((component) => {
     const candidates = objects.filter(
       (object) =>
-        objectAt(object, "metadata")["namespace"] === namespace && daemonContainer(object, component) !== undefined,
+        getObjectAt(object, "metadata")["namespace"] === namespace &&
+        findDaemonContainer(object, component) !== undefined,
     )
     // Other programs in a shared namespace also have a container named controller.
     const live =
-      candidates.find((object) => /metallb/i.test(JSON.stringify(daemonContainer(object, component)))) ?? candidates[0]
+      candidates.find((object) => /metallb/i.test(JSON.stringify(findDaemonContainer(object, component)))) ??
+      candidates[0]
     if (live === undefined) return []
-    const lastApplied = objectAt(live, "metadata", "annotations")["kubectl.kubernetes.io/last-applied-configuration"]
-    const rendered = release?.objects.find(({ object }) => daemonContainer(object, component) !== undefined)?.object
-    const applied = rendered ?? objectAt(parseJson(textOf(lastApplied)) ?? live)
-    const before = readSettings(component, daemonContainer(live, component) ?? {})
+    const lastApplied = getObjectAt(live, "metadata", "annotations")["kubectl.kubernetes.io/last-applied-configuration"]
+    const rendered = release?.objects.find(({ object }) => findDaemonContainer(object, component) !== undefined)?.object
+    const applied = rendered ?? getObjectAt(parseJson(asString(lastApplied)) ?? live)
+    const before = readSettings(component, findDaemonContainer(live, component) ?? {})
     const workload = { component, live, applied, before }
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
     // A three-way merge replaces the arguments as a whole, but keeps variables that were added by hand.
     const variablesOf = (object: JsonObject) =>
-      readSettings(component, { env: daemonContainer(object, component)?.["env"] })
+      readSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
     const addedByHand = [...variablesOf(live)].filter(([name]) => !variablesOf(applied).has(name))
     const chart = release && {
       releaseName: release.name,
@@ -57,19 +72,23 @@ const harmlessSettings =
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
 /** Compares each flag and variable of the running Pods with its value after the migration. */
-export function* settingFindings(
+export function* checkSettings(
   { component, before, after }: Workload,
-  release: Release | undefined,
+  release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const subject = `${component} flags and variables`
   if (after === undefined) {
     const flags = [...before.keys()].join(", ")
-    return yield finding("unknown", subject, `Compare them with the output of helm template. The Pods have ${flags}.`)
+    return yield createFinding(
+      "unknown",
+      subject,
+      `Compare them with the output of helm template. The Pods have ${flags}.`,
+    )
   }
   let unchanged = 0
-  let extraArgs = listOf(objectAt(release?.values, component)["extraArgs"]).length
+  let extraArgs = asArray(getObjectAt(release?.values, component)["extraArgs"]).length
   for (const [setting, value] of before) {
-    const next = effectiveValue(component, after, setting)
+    const next = getEffectiveValue(component, after, setting)
     const isFlag = setting.startsWith("--")
     // The value of an unknown variable may be a credential.
     const subject = isFlag
@@ -81,51 +100,56 @@ export function* settingFindings(
         : isFlag
           ? `It becomes ${next}.`
           : "Its value changes."
-    if (isFlag && findFlag(component, setting) === undefined) yield finding("lost", subject, "Troupe has no such flag.")
+    if (isFlag && findFlag(component, setting) === undefined)
+      yield createFinding("lost", subject, "Troupe has no such flag.")
     else if (next === value) unchanged++
-    else if (harmlessSettings.test(setting)) yield finding("different", subject, change)
+    else if (harmlessSettings.test(setting)) yield createFinding("different", subject, change)
     else if (release === undefined)
-      yield finding("first", subject, `${change} Set it in Troupe's manifests before you apply them.`)
-    else if (!isFlag) yield finding("first", subject, `${change} Set it again after the upgrade.`)
+      yield createFinding("first", subject, `${change} Set it in Troupe's manifests before you apply them.`)
+    else if (!isFlag) yield createFinding("first", subject, `${change} Set it again after the upgrade.`)
     else {
-      const key = valueKeys(component)[setting]
+      const key = getHelmValueKeys(component)[setting]
       const option =
         key === undefined
-          ? setOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`)
-          : setOption(release, key, value)
-      yield finding("first", subject, `${change} To keep it, add this option to the upgrade:`, option)
+          ? formatHelmSetOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`)
+          : formatHelmSetOption(release, key, value)
+      yield createFinding("first", subject, `${change} To keep it, add this option to the upgrade:`, option)
     }
   }
   if (after.has("--ml-labels") && !before.has("--ml-labels"))
-    yield finding("different", "Gossip (memberlist)", "It is turned on. The nodes must reach each other on port 7946.")
-  if (unchanged > 0) yield finding("same", subject, `${unchanged} of ${before.size} keep their value.`)
+    yield createFinding(
+      "different",
+      "Gossip (memberlist)",
+      "It is turned on. The nodes must reach each other on port 7946.",
+    )
+  if (unchanged > 0) yield createFinding("same", subject, `${unchanged} of ${before.size} keep their value.`)
 }
 
 /** Lists the customized fields of a Pod template that Troupe's manifests or chart would remove. */
-export function* podFindings(
+export function* checkPodSpec(
   { component, live, applied }: Workload,
-  release: Release | undefined,
+  release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
-  const podOf = (workload: JsonObject) => objectAt(workload, "spec", "template", "spec")
+  const podOf = (workload: JsonObject) => getObjectAt(workload, "spec", "template", "spec")
   const { affinity, nodeSelector, imagePullSecrets } = podOf(applied)
   const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
   const isDefaultToleration = ({ key }: JsonObject) =>
-    component === "speaker" && /^node-role\.kubernetes\.io\/(master|control-plane)$/.test(textOf(key))
+    component === "speaker" && /^node-role\.kubernetes\.io\/(master|control-plane)$/.test(asString(key))
   const customized = {
     affinity,
     imagePullSecrets,
-    nodeSelector: Object.keys(objectAt(nodeSelector)).filter((label) => label !== "kubernetes.io/os"),
+    nodeSelector: Object.keys(getObjectAt(nodeSelector)).filter((label) => label !== "kubernetes.io/os"),
     // This list is replaced as a whole, so entries that were added by hand are removed too.
-    tolerations: listOf(podOf(live)["tolerations"])
+    tolerations: asArray(podOf(live)["tolerations"])
       .filter(isObject)
       .filter((toleration) => !isDefaultToleration(toleration)),
-    resources: daemonContainer(applied, component)?.["resources"],
-    extraContainers: containersOf(applied).filter(({ name }) => !builtIn.test(textOf(name))),
+    resources: findDaemonContainer(applied, component)?.["resources"],
+    extraContainers: listContainers(applied).filter(({ name }) => !builtIn.test(asString(name))),
   }
-  const values = { ...release?.values, ...objectAt(release?.values, component) }
+  const values = { ...release?.values, ...getObjectAt(release?.values, component) }
   for (const [field, value] of Object.entries(customized))
-    if (isSet(value) && !isSet(values[field]))
-      yield finding(
+    if (isValueSet(value) && !isValueSet(values[field]))
+      yield createFinding(
         "first",
         `${component} ${field}`,
         `Your setting is removed. Add it to Troupe's ${release ? "values" : "manifests"}.`,
@@ -146,25 +170,25 @@ const unitBytes: Readonly<Record<string, number>> = {
 }
 
 /** Compares the limits of a daemon's container with what Troupe needs for this many Services. */
-export function* limitFindings(
+export function* checkResourceLimits(
   { component, live }: Workload,
   serviceCount: number,
-  release: Release | undefined,
+  release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
-  const { memory, cpu } = objectAt(daemonContainer(live, component), "resources", "limits")
-  const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(textOf(memory)) ?? []
-  const neededMib = component === "speaker" ? speakerMemoryMib(serviceCount) : controllerMemoryMib
+  const { memory, cpu } = getObjectAt(findDaemonContainer(live, component), "resources", "limits")
+  const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(asString(memory)) ?? []
+  const neededMib = component === "speaker" ? estimateSpeakerMemoryMib(serviceCount) : controllerMemoryMib
   if (Number(amount) * (unitBytes[unit] ?? Infinity) < neededMib * 2 ** 20)
-    yield finding(
+    yield createFinding(
       "first",
       `${component} memory limit`,
-      `${textOf(memory)} is too low for Troupe. Raise it to ${neededMib}Mi or more${release ? " with this option:" : "."}`,
-      release && setOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
+      `${asString(memory)} is too low for Troupe. Raise it to ${neededMib}Mi or more${release ? " with this option:" : "."}`,
+      release && formatHelmSetOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
     )
   if (cpu !== undefined)
-    yield finding(
+    yield createFinding(
       "unknown",
       `${component} CPU limit`,
-      `Whether ${textOf(cpu)} is enough depends on the node. Throttling delays start-up and failover.`,
+      `Whether ${asString(cpu)} is enough depends on the node. Throttling delays start-up and failover.`,
     )
 }

@@ -1,6 +1,6 @@
 import type { Ip } from "../../protocols/ip.ts"
-import type { Detector } from "./detector.ts"
-import type { Ownership } from "./ownership.ts"
+import type { FailureDetector } from "./detector.ts"
+import type { AddressOwnership } from "./ownership.ts"
 import { defendIntervalMs, pauseToleranceMs } from "./settings.ts"
 import type { AddressClaim, SegmentContext } from "./state.ts"
 
@@ -25,18 +25,18 @@ const ceaseMs = 60_000
 const lookupValidMs = 60_000
 
 /** Handles ARP and NDP claims. They never show that a node is alive, but clients follow the last one. */
-export class Conflicts {
+export class ConflictHandler {
   dueMs = Infinity
   readonly #context: SegmentContext
-  readonly #detector: Detector
-  readonly #ownership: Ownership
+  readonly #detector: FailureDetector
+  readonly #ownership: AddressOwnership
   readonly #disputes = new Map<Ip, Dispute>()
   /** MACs of members that publish none, by node address. */
   readonly #lookups = new Map<Ip, { readonly name: string; readonly sentMs: number; mac?: string }>()
   /** Member names by MAC. Built on demand. */
   #names: Map<string, string> | undefined
 
-  constructor(context: SegmentContext, detector: Detector, ownership: Ownership) {
+  constructor(context: SegmentContext, detector: FailureDetector, ownership: AddressOwnership) {
     this.#context = context
     this.#detector = detector
     this.#ownership = ownership

@@ -1,7 +1,7 @@
-import type { Heartbeat, Suspect } from "../../protocols/heartbeat/message.ts"
-import { deadlineMs, type Evidence, judgeSilence, retryIntervalMs } from "./judge.ts"
+import type { Heartbeat, HeartbeatSuspect } from "../../protocols/heartbeat/message.ts"
+import { computeSilenceDeadlineMs, type SilenceEvidence, judgeSilence, computeRetryIntervalMs } from "./judge.ts"
 import { Outbox } from "./outbox.ts"
-import { Peer, type Suspicion } from "./peer.ts"
+import { MonitoredPeer, type PeerSuspicion } from "./peer.ts"
 import {
   heartbeatIntervalMs,
   maxTimerLagMs,
@@ -13,7 +13,7 @@ import {
 import type { SegmentMember, SegmentContext } from "./state.ts"
 
 /** The layer above the detector. It learns of failures, and its address queries travel in pings and acks. */
-export interface DetectorListener {
+export interface FailureDetectorListener {
   /** Returns true if this node's addresses depend on the peer. */
   dependsOn(name: string): boolean
   /** Returns true if this node would replace the peer for some address. */
@@ -25,12 +25,12 @@ export interface DetectorListener {
   /** Called for fresh acks only. */
   onAck(ack: Heartbeat): void
   /** The peer has appeared, failed or recovered. */
-  onPeerChange(peer: Peer): void
+  onPeerChange(peer: MonitoredPeer): void
   /** This node was isolated or declared down, so clients may have been sent elsewhere. */
   onRejoin(): void
 }
 
-export interface DetectorOptions {
+export interface FailureDetectorOptions {
   /** A random 32-bit number that ties acks to this instance. */
   readonly session: number
   /** Wall clock minus monotonic clock. All nodes ping at the same moments, so that each wakes up once per interval. */
@@ -42,29 +42,29 @@ const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
-export class Detector {
-  readonly peers = new Map<string, Peer>()
+export class FailureDetector {
+  readonly peers = new Map<string, MonitoredPeer>()
   /** Until then, this node answers no pings, so that the others replace it. */
   mutedUntilMs = 0
   readonly #context: SegmentContext
-  readonly #listener: DetectorListener
-  readonly #options: DetectorOptions
+  readonly #listener: FailureDetectorListener
+  readonly #options: FailureDetectorOptions
   readonly #outbox: Outbox
   /** Peers to ping, oldest first, when the outbox has a frame to spare. */
-  readonly #deferred = new Set<Peer>()
+  readonly #deferred = new Set<MonitoredPeer>()
   /** Peers with an unanswered ping that are not down yet. */
-  readonly #suspects = new Set<Peer>()
+  readonly #suspects = new Set<MonitoredPeer>()
   /** Peers that have been seen and are not down, by name, starting after this node. */
-  #ring: Peer[] = []
+  #ring: MonitoredPeer[] = []
   /** The peers that this node monitors. */
-  #subjects: readonly Peer[] = []
+  #subjects: readonly MonitoredPeer[] = []
   /** The peers that monitor this node. */
-  #monitors: readonly Peer[] = []
+  #monitors: readonly MonitoredPeer[] = []
   #nextRoundMs = Infinity
   #nextHelloMs = 0
   #helloIntervalMs = heartbeatIntervalMs
 
-  constructor(context: SegmentContext, listener: DetectorListener, options: DetectorOptions) {
+  constructor(context: SegmentContext, listener: FailureDetectorListener, options: FailureDetectorOptions) {
     this.#context = context
     this.#listener = listener
     this.#options = options
@@ -208,7 +208,7 @@ export class Detector {
     this.#nextHelloMs = Math.min(this.#nextHelloMs, this.#context.host.nowMs())
   }
 
-  #defer(peer: Peer): void {
+  #defer(peer: MonitoredPeer): void {
     this.#deferred.add(peer)
     this.#pingDeferred()
   }
@@ -222,7 +222,7 @@ export class Detector {
     }
   }
 
-  #ping(peer: Peer): void {
+  #ping(peer: MonitoredPeer): void {
     const { host, counts, members } = this.#context
     const nowMs = host.nowMs()
     if (peer.failure === undefined && (peer.suspicion?.pings ?? 0) === 0) {
@@ -236,7 +236,7 @@ export class Detector {
     peer.unansweredPings++
     counts.probesSent++
     if (isOverdue) counts.probesMissed++
-    const suspects: Suspect[] = []
+    const suspects: HeartbeatSuspect[] = []
     for (const other of this.#suspects) {
       const isSuspected = (other.suspicion?.pings ?? 0) > (this.#subjects.includes(other) ? 2 : 1)
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
@@ -248,10 +248,10 @@ export class Detector {
     if (member !== undefined && peer.cause === undefined) host.probePort(member)
   }
 
-  #acknowledge(ping: Heartbeat, sender: Peer | undefined): void {
+  #acknowledge(ping: Heartbeat, sender: MonitoredPeer | undefined): void {
     const nowMs = this.#context.host.nowMs()
     if (nowMs < this.mutedUntilMs) return
-    const suspects: Suspect[] = []
+    const suspects: HeartbeatSuspect[] = []
     for (const { name } of ping.suspects) {
       const peer = this.#peer(name)
       if (peer === undefined) continue
@@ -267,7 +267,7 @@ export class Detector {
     this.#send("ack", ping.mac, { to, session, sentMs, downCount, suspects, ...this.#listener.ackPayload(ping) })
   }
 
-  #onAck(peer: Peer, ack: Heartbeat): void {
+  #onAck(peer: MonitoredPeer, ack: Heartbeat): void {
     const { host, members } = this.#context
     const nowMs = host.nowMs()
     if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
@@ -300,7 +300,7 @@ export class Detector {
   }
 
   /** Pings the suspect, and asks the monitor to repeat its verdict in an ack. */
-  #onAlert(monitor: Peer, [suspect]: readonly Suspect[]): void {
+  #onAlert(monitor: MonitoredPeer, [suspect]: readonly HeartbeatSuspect[]): void {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
     this.probe(peer.name)
@@ -312,7 +312,7 @@ export class Detector {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorCount)
   }
 
-  #confirm(by: string, suspects: readonly Suspect[], nowMs: number): void {
+  #confirm(by: string, suspects: readonly HeartbeatSuspect[], nowMs: number): void {
     for (const { name, cause, isConfirmed = false } of suspects) {
       const suspicion = this.peers.get(name)?.suspicion
       if (suspicion === undefined || cause === undefined || suspicion.confirmation?.isConfirmed === true) continue
@@ -322,14 +322,14 @@ export class Detector {
   }
 
   /** Retries, judges the evidence, and declares the peer down once the verdict is confirmed. */
-  #investigate(peer: Peer, suspicion: Suspicion, nowMs: number): void {
+  #investigate(peer: MonitoredPeer, suspicion: PeerSuspicion, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link has come back, so the silence proves nothing. The peer may even have replaced this node.
       this.#resetSuspicions()
       return this.#listener.onRejoin()
     }
     const isSubject = this.#subjects.includes(peer)
-    const evidence: Evidence = {
+    const evidence: SilenceEvidence = {
       missedPings: suspicion.pings,
       silentMs: nowMs - suspicion.sinceMs,
       timeoutMs: this.#timeoutMs(peer),
@@ -359,8 +359,8 @@ export class Detector {
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
     const isRetry = suspicion.pings < minMissedPings
-    const isRecent = evidence.silentMs < deadlineMs(evidence) + pauseToleranceMs
-    suspicion.dueMs = nowMs + (isRecent ? retryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
+    const isRecent = evidence.silentMs < computeSilenceDeadlineMs(evidence) + pauseToleranceMs
+    suspicion.dueMs = nowMs + (isRecent ? computeRetryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
@@ -368,7 +368,11 @@ export class Detector {
   }
 
   /** Returns the evidence that the peer has failed and not this node, or undefined if there is none. */
-  #confirmationOf(peer: Peer, suspicion: Suspicion, { silentMs, timeoutMs }: Evidence): string | undefined {
+  #confirmationOf(
+    peer: MonitoredPeer,
+    suspicion: PeerSuspicion,
+    { silentMs, timeoutMs }: SilenceEvidence,
+  ): string | undefined {
     const { host, members } = this.#context
     const { cause, confirmation, linkTestMs } = suspicion
     if (confirmation !== undefined) return `${confirmation.by} cannot reach it either`
@@ -386,35 +390,35 @@ export class Detector {
     return undefined
   }
 
-  #endSuspicion(peer: Peer): void {
+  #endSuspicion(peer: MonitoredPeer): void {
     peer.suspicion = undefined
     this.#suspects.delete(peer)
   }
 
-  #retestPort(peer: Peer): void {
+  #retestPort(peer: MonitoredPeer): void {
     peer.isPortOpen = false
     peer.nextPortProbeMs = 0
   }
 
-  #isRelevant(peer: Peer): boolean {
+  #isRelevant(peer: MonitoredPeer): boolean {
     return this.#subjects.includes(peer) || this.#listener.dependsOn(peer.name)
   }
 
   /** The round trip of a peer that is not monitored is estimated from the subjects. */
-  #timeoutMs(peer: Peer): number {
+  #timeoutMs(peer: MonitoredPeer): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return heartbeatIntervalMs
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
   }
 
   /** Returns undefined for a name that is neither a member nor a known peer, so the map stays bounded. */
-  #peer(name: string): Peer | undefined {
+  #peer(name: string): MonitoredPeer | undefined {
     const { config, members } = this.#context
-    if (!this.peers.has(name) && config.liveness && members.has(name)) this.peers.set(name, new Peer(name))
+    if (!this.peers.has(name) && config.liveness && members.has(name)) this.peers.set(name, new MonitoredPeer(name))
     return this.peers.get(name)
   }
 
-  #onChange(peer: Peer): void {
+  #onChange(peer: MonitoredPeer): void {
     if (this.#ring.length === 0) this.#helloSoon()
     const { self } = this.#context.config
     let [low, high] = [0, this.#ring.length]

@@ -1,8 +1,8 @@
-import type { Cause } from "../../protocols/heartbeat/message.ts"
+import type { FailureCause } from "../../protocols/heartbeat/message.ts"
 import { heartbeatIntervalMs, minMissedPings, minTimeoutMs, pauseToleranceMs, discoveryMs } from "./settings.ts"
 
 /** This node's own observations of a peer that has stopped answering pings. */
-export interface Evidence {
+export interface SilenceEvidence {
   readonly missedPings: number
   /** Time since the first unanswered ping. */
   readonly silentMs: number
@@ -15,26 +15,26 @@ export interface Evidence {
 }
 
 /** Returns the time between two retries for a given ack timeout. */
-export const retryIntervalMs = (timeoutMs: number): number =>
+export const computeRetryIntervalMs = (timeoutMs: number): number =>
   Math.min(heartbeatIntervalMs, Math.max(minTimeoutMs, timeoutMs / 4))
 
 /** Returns the duration of silence after which `judgeSilence` finds a failure. */
-export function deadlineMs({ timeoutMs, port, wasSeen }: Evidence): number {
-  const retriesMs = 2 * timeoutMs + (minMissedPings - 2) * retryIntervalMs(timeoutMs)
+export function computeSilenceDeadlineMs({ timeoutMs, port, wasSeen }: SilenceEvidence): number {
+  const retriesMs = 2 * timeoutMs + (minMissedPings - 2) * computeRetryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + discoveryMs
   return port === "no-answer" ? retriesMs : retriesMs + pauseToleranceMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
-export function judgeSilence(evidence: Evidence): Cause | undefined {
+export function judgeSilence(evidence: SilenceEvidence): FailureCause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
   if (port === "refused" && missedPings >= minMissedPings - 2) return "process-dead"
-  if (missedPings < minMissedPings || silentMs < deadlineMs(evidence)) return undefined
+  if (missedPings < minMissedPings || silentMs < computeSilenceDeadlineMs(evidence)) return undefined
   if (!wasSeen) return "not-on-segment"
   return port === "no-answer" ? "node-gone" : "heartbeat-timeout"
 }
 
-const causes: Readonly<Record<Cause, string>> = {
+const causes: Readonly<Record<FailureCause, string>> = {
   "process-dead": "its speaker has died",
   "node-gone": "its node is gone from the network",
   "heartbeat-timeout": "its speaker has stopped answering heartbeats on this network",
@@ -43,4 +43,4 @@ const causes: Readonly<Record<Cause, string>> = {
 }
 
 /** Returns a clause about the replaced node, for Events and the history. */
-export const describeCause = (cause: Cause): string => causes[cause]
+export const describeCause = (cause: FailureCause): string => causes[cause]

@@ -1,7 +1,12 @@
-import { type AddressState, type Heartbeat, maxAddresses, precedences } from "../../protocols/heartbeat/message.ts"
+import {
+  type AddressState,
+  type Heartbeat,
+  maxHeartbeatAddresses,
+  precedences,
+} from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Detector } from "./detector.ts"
-import type { Failure, Peer } from "./peer.ts"
+import type { FailureDetector } from "./detector.ts"
+import type { PeerFailure, MonitoredPeer } from "./peer.ts"
 import { defendIntervalMs, gossipDelayMs, handOverTimeoutMs, minMissedPings } from "./settings.ts"
 import type { AnswerOverrides, SegmentContext, RankedAddress } from "./state.ts"
 
@@ -40,14 +45,14 @@ const repeatMs = 200
 const isActive = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
 
 /** Decides which addresses this node answers for on one segment, from the election and the detector's verdicts. */
-export class Ownership {
+export class AddressOwnership {
   readonly table = new Map<Ip, RankedAddress>()
   /** Addresses to compare with each peer. */
   readonly queries = new Map<string, Set<Ip>>()
   /** When the next hand-over ends or the next announcement is repeated. */
   dueMs = Infinity
   readonly #context: SegmentContext
-  readonly #detector: Detector
+  readonly #detector: FailureDetector
   readonly #entries = new Map<Ip, Entry>()
   readonly #deviations = { taken: new Set<Ip>(), yielded: new Set<Ip>(), handingOver: new Set<Ip>() }
   /** When each reclaimed address is announced for the second time. */
@@ -56,7 +61,7 @@ export class Ownership {
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
-  constructor(context: SegmentContext, detector: Detector) {
+  constructor(context: SegmentContext, detector: FailureDetector) {
     this.#context = context
     this.#detector = detector
   }
@@ -118,7 +123,7 @@ export class Ownership {
     const entry = this.#entries.get(ip)
     if (watched === undefined) return
     if (watched.role === "own") return this.#acquire(watched, entry)
-    let replaced: (Failure & { from: string }) | undefined
+    let replaced: (PeerFailure & { from: string }) | undefined
     for (const name of watched.ahead) {
       if (this.#context.members.get(name)?.state !== "alive") continue
       const failure = this.#failureOf(name, watched)
@@ -132,7 +137,7 @@ export class Ownership {
   }
 
   /** A peer that appears or recovers may have answered for this node's addresses in the meantime. */
-  onPeerChange({ name }: Peer): void {
+  onPeerChange({ name }: MonitoredPeer): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
     for (const ip of this.announced()) if (this.#precedence(ip, name) !== "first") this.query(name, ip)
   }
@@ -146,7 +151,7 @@ export class Ownership {
   pingPayload(name: string): readonly AddressState[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
-    const next = ips.values().take(maxAddresses).toArray()
+    const next = ips.values().take(maxHeartbeatAddresses).toArray()
     for (const ip of next) if (ips.delete(ip)) ips.add(ip)
     return next.map((ip) => ({ ip, precedence: this.#precedence(ip, name) }))
   }
@@ -249,7 +254,7 @@ export class Ownership {
   }
 
   /** Returns why a live gossip member cannot answer for the address on this segment, or undefined if it may. */
-  #failureOf(name: string, { ip, elsewhere }: RankedAddress): Failure | undefined {
+  #failureOf(name: string, { ip, elsewhere }: RankedAddress): PeerFailure | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -263,7 +268,7 @@ export class Ownership {
     return isExpected && peer?.isFiltered === false ? peer.failure : undefined
   }
 
-  #acquire(watched: RankedAddress, entry: Entry | undefined, replaced?: Failure & { from: string }): void {
+  #acquire(watched: RankedAddress, entry: Entry | undefined, replaced?: PeerFailure & { from: string }): void {
     const { ip, role } = watched
     if (entry === undefined) return this.#succeed(watched, replaced?.from, replaced, 0)
     if (entry.state === "ceased") return
@@ -283,7 +288,7 @@ export class Ownership {
   #succeed(
     { ip, role, ahead }: RankedAddress,
     from: string | undefined,
-    failure: Failure | undefined,
+    failure: PeerFailure | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
   ): void {
     const { host, members, counts } = this.#context

@@ -1,35 +1,35 @@
-import type { Cause } from "../../protocols/heartbeat/message.ts"
+import type { FailureCause } from "../../protocols/heartbeat/message.ts"
 import { minTimeoutMs } from "./settings.ts"
 
 /** The evidence against a peer, from an unanswered ping until the next ack or the verdict. */
-export interface Suspicion {
+export interface PeerSuspicion {
   readonly sinceMs: number
   pings: number
   /** When to retry or judge next. */
   dueMs: number
   port?: "accepts" | "refused"
   /** This node's own verdict. */
-  cause?: Cause
+  cause?: FailureCause
   /** When this node last tested its own link, for lack of a confirmation. */
   linkTestMs?: number
   /** Whether an earlier link test got no reply. */
   hasLinkTestFailed?: boolean
   /** The monitors that have sent an alert, and can be asked for a confirmation. */
-  monitors?: readonly Peer[]
+  monitors?: readonly MonitoredPeer[]
   /** The verdict of another node that this node can reach. `isConfirmed`: that node has a confirmation itself. */
-  confirmation?: { readonly by: string; readonly cause: Cause; readonly isConfirmed: boolean }
+  confirmation?: { readonly by: string; readonly cause: FailureCause; readonly isConfirmed: boolean }
 }
 
 /** Why a peer is down on a segment. */
-export interface Failure {
-  readonly cause: Cause
+export interface PeerFailure {
+  readonly cause: FailureCause
   readonly reasons: readonly string[]
 }
 
 const roundTripSamples = 8
 
 /** The failure detector's state for one other speaker on one segment. */
-export class Peer {
+export class MonitoredPeer {
   readonly name: string
   /** Undefined until a heartbeat of the peer has been seen. */
   mac: string | undefined
@@ -45,8 +45,8 @@ export class Peer {
   unansweredPings = 0
   /** When another node last asked this one to confirm the peer's failure. */
   queriedMs = -Infinity
-  suspicion: Suspicion | undefined
-  failure: Failure | undefined
+  suspicion: PeerSuspicion | undefined
+  failure: PeerFailure | undefined
   /** The peer announces addresses although its heartbeats do not arrive, so gossip alone decides about it. */
   isFiltered = false
   /** Its gossip port has accepted a connection, so a refusal or a timeout is evidence. */
@@ -71,7 +71,7 @@ export class Peer {
   }
 
   /** Why the peer does not answer this node, confirmed or not. Undefined while it answers. */
-  get cause(): Cause | undefined {
+  get cause(): FailureCause | undefined {
     return this.failure?.cause ?? this.suspicion?.cause
   }
 

@@ -1,6 +1,6 @@
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Ownership } from "./ownership.ts"
+import type { AddressOwnership } from "./ownership.ts"
 import type { SegmentContext } from "./state.ts"
 
 /** The results of the reachability check on one segment. */
@@ -20,16 +20,16 @@ const maxUnanswered = 1024
  * Finds switches that drop ARP or NDP for service addresses. Once a second, a node names one of its addresses in an ack
  * to its first monitor, which then requests it. The result is reported to users and moves no address.
  */
-export class Reachability {
+export class ReachabilityChecker {
   readonly #context: SegmentContext
-  readonly #ownership: Ownership
+  readonly #ownership: AddressOwnership
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
   /** The node that this node checks. */
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
-  constructor(context: SegmentContext, ownership: Ownership) {
+  constructor(context: SegmentContext, ownership: AddressOwnership) {
     this.#context = context
     this.#ownership = ownership
   }

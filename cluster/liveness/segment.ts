@@ -1,9 +1,9 @@
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { Conflicts } from "./conflicts.ts"
-import { Detector, type DetectorListener, type DetectorOptions } from "./detector.ts"
-import { Ownership } from "./ownership.ts"
-import { Reachability, type ReachabilityResult } from "./reachability.ts"
+import { ConflictHandler } from "./conflicts.ts"
+import { FailureDetector, type FailureDetectorListener, type FailureDetectorOptions } from "./detector.ts"
+import { AddressOwnership } from "./ownership.ts"
+import { ReachabilityChecker, type ReachabilityResult } from "./reachability.ts"
 import { heartbeatIntervalMs } from "./settings.ts"
 import {
   type AnswerOverrides,
@@ -27,21 +27,21 @@ export interface HeartbeatStatus {
  * Failure detection and address ownership for one interface. It does no I/O of its own and is deterministic. After each
  * call, the host must arrange for `tick` to run at `dueMs`.
  */
-export class Segment {
+export class SegmentLiveness {
   readonly #context: SegmentContext
-  readonly #detector: Detector
-  readonly #ownership: Ownership
-  readonly #conflicts: Conflicts
-  readonly #reachability: Reachability
+  readonly #detector: FailureDetector
+  readonly #ownership: AddressOwnership
+  readonly #conflicts: ConflictHandler
+  readonly #reachability: ReachabilityChecker
   #members: SegmentConfig["members"] = []
 
-  constructor(host: SegmentHost, options: DetectorOptions) {
+  constructor(host: SegmentHost, options: FailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
     this.#context = { host, config, members: new Map(), counts: { ...noLivenessCounts } }
-    this.#detector = new Detector(this.#context, this.#listener(), options)
-    this.#ownership = new Ownership(this.#context, this.#detector)
-    this.#conflicts = new Conflicts(this.#context, this.#detector, this.#ownership)
-    this.#reachability = new Reachability(this.#context, this.#ownership)
+    this.#detector = new FailureDetector(this.#context, this.#listener(), options)
+    this.#ownership = new AddressOwnership(this.#context, this.#detector)
+    this.#conflicts = new ConflictHandler(this.#context, this.#detector, this.#ownership)
+    this.#reachability = new ReachabilityChecker(this.#context, this.#ownership)
   }
 
   /** When `tick` has to run next, or Infinity. */
@@ -129,7 +129,7 @@ export class Segment {
       if (this.#context.host.isOnLink(ip)) this.#ownership.reannounce(ip, heartbeatIntervalMs)
   }
 
-  #listener(): DetectorListener {
+  #listener(): FailureDetectorListener {
     return {
       dependsOn: (name) => this.#ownership.dependsOn(name),
       isNextAfter: (name) => this.#ownership.isNextAfter(name),

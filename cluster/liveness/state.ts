@@ -1,4 +1,4 @@
-import type { Cause, Heartbeat } from "../../protocols/heartbeat/message.ts"
+import type { FailureCause, Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The gossip members and the election results for one segment. MACs are strings throughout this module. */
@@ -47,14 +47,14 @@ export interface AddressClaim {
   readonly gratuitous: boolean
 }
 
-/** The clock and the effects of a `Segment`. No method may call back into the segment before it returns. */
+/** The clock and the effects of a `SegmentLiveness`. No method may call back into the segment before it returns. */
 export interface SegmentHost {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly Heartbeat[], mac: string | undefined): void
   /** Counts a message that was not sent. */
   countDrop(reason: "heartbeat-queue-full"): void
-  /** Opens a TCP connection to the member's gossip port. The result goes to `Segment.onPortProbe`. */
+  /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentLiveness.onPortProbe`. */
   probePort(member: SegmentMember): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all. `limited`: try again later. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
@@ -68,7 +68,7 @@ export interface SegmentHost {
   announce(ip: Ip, mode: "burst" | "once"): void
   /** Returns false if the address lies in the subnet of another interface and not in a subnet of this one. */
   isOnLink(ip: Ip): boolean
-  /** Signals that `Segment.answering` has changed. */
+  /** Signals that `SegmentLiveness.answering` has changed. */
   onAnsweringChange(): void
   onNodesChange(nodes: MonitoredNodes): void
   report(event: LivenessEvent): void
@@ -92,7 +92,7 @@ export interface AnswerOverrides {
 
 /** Counters for the metrics. */
 export interface LivenessCounts {
-  readonly takeovers: Readonly<Partial<Record<Cause, number>>>
+  readonly takeovers: Readonly<Partial<Record<FailureCause, number>>>
   /** Addresses given up to a better candidate. */
   readonly yields: number
   /** Claims by other members for an address that this node keeps. */
@@ -106,7 +106,7 @@ export interface LivenessCounts {
   readonly probesMissed: number
 }
 
-/** The state that the parts of a `Segment` share. */
+/** The state that the parts of a `SegmentLiveness` share. */
 export interface SegmentContext {
   readonly host: SegmentHost
   readonly counts: { -readonly [Name in keyof LivenessCounts]: LivenessCounts[Name] }
@@ -131,7 +131,7 @@ export type LivenessEvent =
       readonly kind: "taken-over"
       readonly ip: Ip
       readonly from: string
-      readonly cause: Cause
+      readonly cause: FailureCause
       /** The evidence, as short statements. */
       readonly reasons: readonly string[]
     }

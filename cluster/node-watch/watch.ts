@@ -31,7 +31,7 @@ export interface ProbeRoundResult {
 }
 
 /** The result of a thorough round, for the controller. */
-export interface Silence {
+export interface NodeSilence {
   /** Duration of the silence by node. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered at the same time. */
@@ -107,7 +107,7 @@ export function applyHeartbeats(
 ): { readonly watch: NodeWatch; readonly next: ProbeRound } {
   const watch = { ...before, responsive: new Set(responsive) }
   const fellSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
-  return { watch, next: fellSilent ? immediateRound(watch) : nextProbeRound(watch, nowMs) }
+  return { watch, next: fellSilent ? immediateRound(watch) : planProbeRound(watch, nowMs) }
 }
 
 const immediateRound = ({ others }: NodeWatch): ProbeRound => ({
@@ -117,7 +117,7 @@ const immediateRound = ({ others }: NodeWatch): ProbeRound => ({
 })
 
 /** Returns the nodes to probe next, and the delay. */
-export function nextProbeRound(watch: NodeWatch, nowMs: number): ProbeRound {
+export function planProbeRound(watch: NodeWatch, nowMs: number): ProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = watch
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
@@ -140,7 +140,7 @@ export function nextProbeRound(watch: NodeWatch, nowMs: number): ProbeRound {
 export function applyProbeResults(
   before: NodeWatch,
   { probeRound, answered, requestedAtMs, nowMs }: ProbeRoundResult,
-): { readonly watch: NodeWatch; readonly next: ProbeRound; readonly silence?: Silence } {
+): { readonly watch: NodeWatch; readonly next: ProbeRound; readonly silence?: NodeSilence } {
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
@@ -151,11 +151,11 @@ export function applyProbeResults(
   if (!isThorough || heldUp) {
     // Only a thorough round that ended in time is reported, so a newly silent node starts one at once.
     const isNews = silent.some((node) => !before.silentSinceMs.has(node))
-    return { watch, next: isNews ? immediateRound(watch) : nextProbeRound(watch, nowMs) }
+    return { watch, next: isNews ? immediateRound(watch) : planProbeRound(watch, nowMs) }
   }
   const silentSinceMs = new Map(silent.map((node) => [node, before.silentSinceMs.get(node) ?? requestedAtMs]))
   const after = { ...watch, silentSinceMs }
-  const next = nextProbeRound(after, nowMs)
+  const next = planProbeRound(after, nowMs)
   if (silent.length === 0 && before.silentSinceMs.size === 0) return { watch: after, next }
   const silentForMs = new Map([...silentSinceMs].map(([node, sinceMs]) => [node, nowMs - sinceMs]))
   return { watch: after, next, silence: { silentForMs, answered: nodes.filter((node) => answered.has(node)) } }

@@ -1,4 +1,4 @@
-import { limits } from "../../protocols/memberlist/numbers.ts"
+import { memberlistLimits } from "../../protocols/memberlist/numbers.ts"
 
 /** A message that waits to be gossiped, already encoded. */
 export interface Broadcast {
@@ -16,7 +16,7 @@ export interface Broadcast {
 
 const LENGTH_BYTES = 2
 /** One of a compound's 255 parts is the message on which the gossip is piggybacked. */
-const MAX_PARTS = limits.compoundParts - 1
+const MAX_PARTS = memberlistLimits.compoundParts - 1
 
 export interface BroadcastBatch {
   readonly messages: Uint8Array[]

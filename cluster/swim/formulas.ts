@@ -1,4 +1,4 @@
-import type { Settings } from "./settings.ts"
+import type { SwimSettings } from "./settings.ts"
 
 export interface SuspicionSpan {
   readonly minMs: number
@@ -9,7 +9,7 @@ export interface SuspicionSpan {
  * Returns the bounds of the suspicion timeout. `nodes` includes dead nodes. As in memberlist, the logarithm is
  * truncated to three decimals.
  */
-export function suspicionSpan(settings: Settings, nodes: number): SuspicionSpan {
+export function computeSuspicionSpan(settings: SwimSettings, nodes: number): SuspicionSpan {
   const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, nodes))) * 1000) / 1000
   // Round so that 4 · 1.041 · 1000 is exactly 4164.
   const minMs = Math.round(settings.suspicionMult * scale * 1000) * (settings.probeIntervalMs / 1000)
@@ -17,23 +17,28 @@ export function suspicionSpan(settings: Settings, nodes: number): SuspicionSpan 
 }
 
 /** Returns the confirmations needed to reach the minimum suspicion timeout, or 0 if the cluster is too small. */
-export function expectedConfirmations(settings: Settings, nodes: number): number {
+export function computeExpectedConfirmations(settings: SwimSettings, nodes: number): number {
   const wanted = Math.max(0, settings.suspicionMult - 2)
   return nodes - 2 < wanted ? 0 : wanted
 }
 
 /** Returns the remaining suspicion time after `confirmations` of `k`. It can be negative. */
-export function remainingSuspicionMs(confirmations: number, k: number, span: SuspicionSpan, elapsedMs: number): number {
+export function computeRemainingSuspicionMs(
+  confirmations: number,
+  k: number,
+  span: SuspicionSpan,
+  elapsedMs: number,
+): number {
   const share = Math.log(confirmations + 1) / Math.log(k + 1)
   const totalMs = Math.floor(span.maxMs - share * (span.maxMs - span.minMs))
   return Math.max(totalMs, span.minMs) - elapsedMs
 }
 
-export function retransmitLimit(retransmitMult: number, nodes: number): number {
+export function computeRetransmitLimit(retransmitMult: number, nodes: number): number {
   return retransmitMult * Math.ceil(Math.log10(nodes + 1))
 }
 
 /** Scales the push/pull interval for clusters of more than 32 nodes. */
-export function pushPullDelayMs(intervalMs: number, nodes: number): number {
+export function computePushPullDelayMs(intervalMs: number, nodes: number): number {
   return nodes <= 32 ? intervalMs : intervalMs * (Math.ceil(Math.log2(nodes) - Math.log2(32)) + 1)
 }

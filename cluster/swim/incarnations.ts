@@ -1,4 +1,4 @@
-import type { IncarnationBudget, Node, State } from "./state.ts"
+import type { IncarnationBudget, SwimNode, SwimState } from "./state.ts"
 
 /**
  * An incarnation is a node's 32-bit counter, which it raises to refute suspicion. A forged message with the maximum
@@ -15,11 +15,15 @@ const burst = 1000
 /** Headroom that ensures other members accept this node's refutation. */
 const reserve = 500
 
-const stepsNow = ({ incarnationBudget }: Node, nowMs: number): number =>
+const stepsNow = ({ incarnationBudget }: SwimNode, nowMs: number): number =>
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /** Returns the node's remaining budget after its incarnation has risen to `incarnation`. */
-export function spendIncarnationBudget(known: Node | undefined, incarnation: number, nowMs: number): IncarnationBudget {
+export function spendIncarnationBudget(
+  known: SwimNode | undefined,
+  incarnation: number,
+  nowMs: number,
+): IncarnationBudget {
   const full: IncarnationBudget = { steps: burst, atMs: nowMs }
   if (!known || incarnation <= known.incarnation) return known?.incarnationBudget ?? full
   const steps = stepsNow(known, nowMs) - (incarnation - known.incarnation)
@@ -30,10 +34,10 @@ export function spendIncarnationBudget(known: Node | undefined, incarnation: num
  * Returns the highest acceptable incarnation of a node. `isVerified` is true for a message on a stream that this node opened, either
  * to the node in question or, for this node's own incarnation, to a configured peer.
  */
-export function maxAcceptedIncarnation(
-  { name: self }: Pick<State, "name">,
+export function computeMaxIncarnation(
+  { name: self }: Pick<SwimState, "name">,
   name: string,
-  known: Node | undefined,
+  known: SwimNode | undefined,
   isVerified: boolean,
   nowMs: number,
 ): number {

@@ -1,5 +1,5 @@
-import type { Suspect } from "../../protocols/memberlist/message.ts"
-import { endpointOf, isMember } from "./state.ts"
+import type { SuspectMessage } from "../../protocols/memberlist/message.ts"
+import { getNodeEndpoint, isMember } from "./state.ts"
 import { sendWithGossip, setTimer, type StepContext } from "./step-context.ts"
 
 /**
@@ -20,8 +20,8 @@ export function recordTraffic(context: StepContext): void {
     const afterMs = Math.max(suspicion.minMs, suspicion.dueMs - nowMs)
     draft.suspicions.set(name, { ...suspicion, startedMs: nowMs, dueMs: nowMs + afterMs })
     setTimer(context, `suspicion/${name}`, afterMs)
-    const accused: Suspect = { kind: "suspect", node: name, from: draft.name, incarnation: node.incarnation }
-    sendWithGossip(context, endpointOf(node), accused)
+    const accused: SuspectMessage = { kind: "suspect", node: name, from: draft.name, incarnation: node.incarnation }
+    sendWithGossip(context, getNodeEndpoint(node), accused)
   }
 }
 

@@ -1,17 +1,24 @@
 import {
-  type Alive,
-  type Dead,
+  type AliveMessage,
+  type DeadMessage,
   encodeMessage,
   type PacketMessage,
   type PushPullNode,
-  type Suspect,
+  type SuspectMessage,
 } from "../../protocols/memberlist/message.ts"
-import { limits, versionBytes } from "../../protocols/memberlist/numbers.ts"
-import { expectedConfirmations, remainingSuspicionMs, suspicionSpan } from "./formulas.ts"
+import { memberlistLimits, versionBytes } from "../../protocols/memberlist/numbers.ts"
+import { computeExpectedConfirmations, computeRemainingSuspicionMs, computeSuspicionSpan } from "./formulas.ts"
 import { adjustHealthScore } from "./health.ts"
-import { maxAcceptedIncarnation, maxIncarnation, spendIncarnationBudget } from "./incarnations.ts"
-import { addressText, type Endpoint, endpointOf, isMember, machineLimits, type Node } from "./state.ts"
-import { endLeave, ownAddress, rejectMessage, setTimer, type StepContext, wireStates } from "./step-context.ts"
+import { computeMaxIncarnation, maxIncarnation, spendIncarnationBudget } from "./incarnations.ts"
+import {
+  formatNodeAddress,
+  type GossipEndpoint,
+  getNodeEndpoint,
+  isMember,
+  swimLimits,
+  type SwimNode,
+} from "./state.ts"
+import { endLeave, getOwnAddress, rejectMessage, setTimer, type StepContext, wireStates } from "./step-context.ts"
 
 /**
  * Applies alive, suspect and dead messages to the member table. A higher incarnation wins. At the same incarnation,
@@ -19,7 +26,11 @@ import { endLeave, ownAddress, rejectMessage, setTimer, type StepContext, wireSt
  */
 
 /** Applies an alive message. `bootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
-export function onAlive(context: StepContext, message: Alive, { bootstrap = false, isVerified = false } = {}): void {
+export function onAlive(
+  context: StepContext,
+  message: AliveMessage,
+  { bootstrap = false, isVerified = false } = {},
+): void {
   const { draft } = context
   const port = message.port === 0 ? draft.advertise.port : message.port
   const isSelf = message.node === draft.name
@@ -27,8 +38,9 @@ export function onAlive(context: StepContext, message: Alive, { bootstrap = fals
   const { addr, vsn = new Uint8Array() } = message
   // Never forward an invalid version list. A short one crashes memberlist 0.5.1, and an empty one breaks its later push/pulls.
   if (vsn.length !== versionBytes.length) return rejectMessage(context, "bad-versions", message.node)
-  if (addr === undefined || addressText(addr) === "") return rejectMessage(context, "bad-address", message.node)
-  if ((message.meta?.length ?? 0) > limits.metaBytes) return rejectMessage(context, "meta-too-long", message.node)
+  if (addr === undefined || formatNodeAddress(addr) === "") return rejectMessage(context, "bad-address", message.node)
+  if ((message.meta?.length ?? 0) > memberlistLimits.metaBytes)
+    return rejectMessage(context, "meta-too-long", message.node)
   const [pmin = 0, pmax = 0] = vsn
   if (pmin === 0 || pmax === 0 || pmin > pmax) return rejectMessage(context, "bad-versions", message.node)
 
@@ -58,7 +70,7 @@ export function onAlive(context: StepContext, message: Alive, { bootstrap = fals
   else if (!sameBytes(known.meta, meta)) announce(context, "update", node)
 }
 
-export function onSuspect(context: StepContext, message: Suspect, isVerified = false): void {
+export function onSuspect(context: StepContext, message: SuspectMessage, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
   if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
@@ -74,7 +86,7 @@ export function onSuspect(context: StepContext, message: Suspect, isVerified = f
 }
 
 /** Applies a dead message. One sent by the node itself means that it has left. */
-export function onDead(context: StepContext, message: Dead, isVerified = false): void {
+export function onDead(context: StepContext, message: DeadMessage, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
   if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
@@ -84,20 +96,24 @@ export function onDead(context: StepContext, message: Dead, isVerified = false):
   if (isSelf && draft.leaving === "no") return refute(context, known, message.incarnation)
   broadcast(context, message.node, message, isSelf)
   const state = message.from === message.node ? "left" : "dead"
-  const node: Node = { ...known, incarnation: message.incarnation, state, changedMs: context.nowMs }
+  const node: SwimNode = { ...known, incarnation: message.incarnation, state, changedMs: context.nowMs }
   put(context, node)
   announce(context, "leave", node)
 }
 
-function isPlausible(context: StepContext, message: Alive | Suspect | Dead, isVerified: boolean): boolean {
+function isPlausible(
+  context: StepContext,
+  message: AliveMessage | SuspectMessage | DeadMessage,
+  isVerified: boolean,
+): boolean {
   const { draft, nowMs } = context
   const { node, incarnation } = message
   // A compressed packet can hold a name of a megabyte, which would be stored and gossiped.
-  if (Math.max(node.length, "from" in message ? message.from.length : 0) > limits.nameLength) {
+  if (Math.max(node.length, "from" in message ? message.from.length : 0) > memberlistLimits.nameLength) {
     rejectMessage(context, "name-too-long", node)
     return false
   }
-  if (incarnation <= maxAcceptedIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs)) return true
+  if (incarnation <= computeMaxIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs)) return true
   const detail = `${message.kind} message for ${node} has the implausible incarnation ${incarnation}`
   context.effects.push({ kind: "refused", reason: "incarnation-too-high", detail, node })
   return false
@@ -107,12 +123,13 @@ function isPlausible(context: StepContext, message: Alive | Suspect | Dead, isVe
  * Merges the state from a push/pull. A node reported dead is only suspected, so that it can refute. `remote` is set if
  * this node initiated the exchange.
  */
-export function mergeRemoteState(context: StepContext, nodes: readonly PushPullNode[], remote?: Endpoint): void {
+export function mergeRemoteState(context: StepContext, nodes: readonly PushPullNode[], remote?: GossipEndpoint): void {
   const { name: self, peers } = context.draft
-  const isRemote = ({ address, port }: Endpoint): boolean => address === remote?.address && port === remote.port
+  const isRemote = ({ address, port }: GossipEndpoint): boolean => address === remote?.address && port === remote.port
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
-    const isVerified = name === self ? isConfiguredPeer : isRemote(endpointOf({ addr: addr ?? new Uint8Array(), port }))
+    const isVerified =
+      name === self ? isConfiguredPeer : isRemote(getNodeEndpoint({ addr: addr ?? new Uint8Array(), port }))
     switch (wireStates[state]) {
       case "alive":
         onAlive(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
@@ -131,7 +148,7 @@ export function mergeRemoteState(context: StepContext, nodes: readonly PushPullN
 }
 
 /** Refutes a message about this node with a higher incarnation. */
-function refute(context: StepContext, self: Node, accusation: number): void {
+function refute(context: StepContext, self: SwimNode, accusation: number): void {
   const { draft } = context
   const next = Math.max(draft.incarnation, accusation) + 1
   if (next > maxIncarnation) return startOver(context)
@@ -141,7 +158,7 @@ function refute(context: StepContext, self: Node, accusation: number): void {
   put(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
   // As in memberlist, the key is the address, so other queued messages about this node are kept.
-  broadcast(context, addressText(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
+  broadcast(context, formatNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
 /** Broadcasts an alive message for this node with the next incarnation. */
@@ -150,7 +167,7 @@ export function broadcastAlive(context: StepContext): void {
   const { port } = draft.advertise
   if (draft.incarnation >= maxIncarnation) return startOver(context)
   const incarnation = ++draft.incarnation
-  const addr = ownAddress(context)
+  const addr = getOwnAddress(context)
   const { meta } = draft
   onAlive(
     context,
@@ -185,14 +202,14 @@ export function rejoin(context: StepContext): void {
 /** Adds a node at a random position in the probe order. It counts as dead until its alive message is applied. */
 function admit(
   context: StepContext,
-  { node: name, meta }: Alive,
+  { node: name, meta }: AliveMessage,
   addr: Uint8Array,
   port: number,
   vsn: Uint8Array,
-): Node | undefined {
+): SwimNode | undefined {
   const { draft, random } = context
   const place = draft.ring.length
-  if (place >= Math.min(machineLimits.nodes, machineLimits.unknownMembers + 2 * draft.peers.length)) return undefined
+  if (place >= Math.min(swimLimits.nodes, swimLimits.unknownMembers + 2 * draft.peers.length)) return undefined
   const node = { name, addr, port, meta, vsn, incarnation: 0, state: "dead" as const, changedMs: -Infinity }
   const swap = place === 0 ? 0 : random.u32() % place
   draft.ring.push(name)
@@ -204,9 +221,12 @@ function admit(
   return put(context, node)
 }
 
-function put(context: StepContext, update: Omit<Node, "incarnationBudget">): Node {
+function put(context: StepContext, update: Omit<SwimNode, "incarnationBudget">): SwimNode {
   const before = context.draft.nodes.get(update.name)
-  const node: Node = { ...update, incarnationBudget: spendIncarnationBudget(before, update.incarnation, context.nowMs) }
+  const node: SwimNode = {
+    ...update,
+    incarnationBudget: spendIncarnationBudget(before, update.incarnation, context.nowMs),
+  }
   context.draft.nodes.set(node.name, node)
   const observed =
     before?.state === node.state &&
@@ -217,7 +237,7 @@ function put(context: StepContext, update: Omit<Node, "incarnationBudget">): Nod
   return node
 }
 
-function announce(context: StepContext, event: "join" | "leave" | "update", node: Node): void {
+function announce(context: StepContext, event: "join" | "leave" | "update", node: SwimNode): void {
   context.effects.push({ kind: "member-event", event, node })
 }
 
@@ -230,10 +250,10 @@ function broadcast(context: StepContext, key: string, message: PacketMessage, is
   if (replaced?.isLeave) endLeave(context, true)
 }
 
-function beginSuspicion(context: StepContext, message: Suspect): void {
+function beginSuspicion(context: StepContext, message: SuspectMessage): void {
   const { settings, nodes, suspicions } = context.draft
-  const span = suspicionSpan(settings, nodes.size)
-  const k = expectedConfirmations(settings, nodes.size)
+  const span = computeSuspicionSpan(settings, nodes.size)
+  const k = computeExpectedConfirmations(settings, nodes.size)
   const afterMs = k === 0 ? span.minMs : span.maxMs
   const startedMs = context.nowMs
   const times = { startedMs, dueMs: startedMs + afterMs, changedMs: startedMs }
@@ -244,14 +264,14 @@ function beginSuspicion(context: StepContext, message: Suspect): void {
 /**
  * Records a confirmation of a suspicion. Returns false if it has no effect, for example from a member that already confirmed it.
  */
-function confirm(context: StepContext, message: Suspect): boolean {
+function confirm(context: StepContext, message: SuspectMessage): boolean {
   const { suspicions } = context.draft
   const suspicion = suspicions.get(message.node)
   if (!suspicion) return false
   const confirmations = suspicion.accusers.length - 1
   if (confirmations >= suspicion.k || suspicion.accusers.includes(message.from)) return false
   const elapsedMs = context.nowMs - suspicion.startedMs
-  const leftMs = Math.max(0, remainingSuspicionMs(confirmations + 1, suspicion.k, suspicion, elapsedMs))
+  const leftMs = Math.max(0, computeRemainingSuspicionMs(confirmations + 1, suspicion.k, suspicion, elapsedMs))
   const accusers = [...suspicion.accusers, message.from]
   suspicions.set(message.node, { ...suspicion, accusers, dueMs: context.nowMs + leftMs })
   setTimer(context, `suspicion/${message.node}`, leftMs)

@@ -4,27 +4,34 @@ import {
   type IndirectPing,
   type Nack,
   type Ping,
-  type Suspect,
+  type SuspectMessage,
 } from "../../protocols/memberlist/message.ts"
 import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
 import { adjustHealthScore } from "./health.ts"
 import { reapDeadNodes, onSuspect } from "./membership.ts"
 import { onVerifyAck } from "./verify.ts"
-import { addressText, type Endpoint, endpointOf, isMember, machineLimits, type Node } from "./state.ts"
 import {
-  nextSeqNo,
+  formatNodeAddress,
+  type GossipEndpoint,
+  getNodeEndpoint,
+  isMember,
+  swimLimits,
+  type SwimNode,
+} from "./state.ts"
+import {
+  takeNextSeqNo,
   openStream,
   pickRandom,
   rejectMessage,
   sendWithGossip,
   setTimer,
   shuffle,
-  pingSource,
+  getPingSource,
   type StepContext,
 } from "./step-context.ts"
 
 /** Starts the next probe. Ticks stay aligned to the interval, regardless of how long a probe takes. */
-export function probeTick(context: StepContext): void {
+export function onProbeTick(context: StepContext): void {
   const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings
   const late = Math.max(0, nowMs - draft.nextProbeMs)
@@ -54,27 +61,27 @@ function probeNext(context: StepContext): void {
   }
 }
 
-function probe(context: StepContext, target: Node): void {
+function probe(context: StepContext, target: SwimNode): void {
   const { draft, nowMs } = context
   const { probeIntervalMs, probeTimeoutMs } = draft.settings
-  const seqNo = nextSeqNo(context)
+  const seqNo = takeNextSeqNo(context)
   const lastsMs = probeIntervalMs * (draft.score + 1)
   const { name, incarnation } = target
   const counts = { nacksExpected: 0, nacksReceived: 0, tcpWorked: false }
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + lastsMs, ...counts }
-  const ping: Ping = { kind: "ping", node: name, seqNo, ...pingSource(context) }
+  const ping: Ping = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
   if (target.state === "suspect") {
     // Send the suspicion along, so that the node can refute it.
-    const accusation: Suspect = { kind: "suspect", node: name, incarnation, from: draft.name }
+    const accusation: SuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
     const payload = encodeCompound([encodeMessage(ping), encodeMessage(accusation)])
-    context.effects.push({ kind: "send", to: endpointOf(target), payload, checksum: supportsChecksum(target) })
-  } else sendWithGossip(context, endpointOf(target), ping)
+    context.effects.push({ kind: "send", to: getNodeEndpoint(target), payload, checksum: supportsChecksum(target) })
+  } else sendWithGossip(context, getNodeEndpoint(target), ping)
   setTimer(context, "probe-timeout", probeTimeoutMs)
   setTimer(context, "probe-deadline", lastsMs)
 }
 
 /** Sends indirect pings and a TCP ping after the direct ping has timed out. */
-export function probeTimeout(context: StepContext): void {
+export function onProbeTimeout(context: StepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   const target = probe && draft.nodes.get(probe.target)
@@ -88,24 +95,24 @@ export function probeTimeout(context: StepContext): void {
     const nack = highestProtocol(relay) >= 4
     if (nack) nacksExpected++
     const { addr, port, name } = target
-    sendWithGossip(context, endpointOf(relay), {
+    sendWithGossip(context, getNodeEndpoint(relay), {
       kind: "indirect-ping",
       seqNo,
       target: addr,
       port,
       node: name,
       nack,
-      ...pingSource(context),
+      ...getPingSource(context),
     })
   }
   draft.probe = { ...probe, nacksExpected }
   if (!draft.settings.disableTcpPings && highestProtocol(target) >= 3) {
-    const ping: Ping = { kind: "ping", node: target.name, seqNo, ...pingSource(context) }
-    openStream(context, { kind: "ping", seqNo }, endpointOf(target), ping, deadlineMs - nowMs)
+    const ping: Ping = { kind: "ping", node: target.name, seqNo, ...getPingSource(context) }
+    openStream(context, { kind: "ping", seqNo }, getNodeEndpoint(target), ping, deadlineMs - nowMs)
   }
 }
 
-export function probeDeadline(context: StepContext): void {
+export function onProbeDeadline(context: StepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
@@ -154,34 +161,34 @@ export function onTcpPingResult(context: StepContext, seqNo: number, worked: boo
   if (worked && probe?.seqNo === seqNo) context.draft.probe = { ...probe, tcpWorked: true }
 }
 
-export function onPing(context: StepContext, ping: Ping, from: Endpoint): void {
-  if (!isForUs(context, ping))
+export function onPing(context: StepContext, ping: Ping, from: GossipEndpoint): void {
+  if (!isAddressedToSelf(context, ping))
     return rejectMessage(context, "not-for-me", `received a ping for another node (${ping.node}) from ${from.address}`)
   sendWithGossip(context, replyTo(ping, from), { kind: "ack", seqNo: ping.seqNo, payload: undefined })
 }
 
-export const isForUs = (context: StepContext, ping: Ping): boolean =>
+export const isAddressedToSelf = (context: StepContext, ping: Ping): boolean =>
   ping.node === "" || ping.node === context.draft.name
 
 /** Pings a node on behalf of another member. */
-export function onIndirectPing(context: StepContext, request: IndirectPing, from: Endpoint): void {
+export function onIndirectPing(context: StepContext, request: IndirectPing, from: GossipEndpoint): void {
   const { draft, nowMs } = context
-  const address = addressText(request.target ?? new Uint8Array())
+  const address = formatNodeAddress(request.target ?? new Uint8Array())
   if (address === "")
     return rejectMessage(context, "bad-address", `invalid target address in an indirect ping from ${from.address}`)
-  if (draft.relays.size >= machineLimits.relays) return rejectMessage(context, "relays-full", from.address)
+  if (draft.relays.size >= swimLimits.relays) return rejectMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
-  const seqNo = nextSeqNo(context)
+  const seqNo = takeNextSeqNo(context)
   const { nack, node } = request
   const requester = replyTo(request, from)
   draft.relays.set(seqNo, { requester, requesterSeqNo: request.seqNo, nack, deadlineMs: nowMs + probeTimeoutMs })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
-  sendWithGossip(context, to, { kind: "ping", node, seqNo, ...pingSource(context) })
+  sendWithGossip(context, to, { kind: "ping", node, seqNo, ...getPingSource(context) })
   // Send the nack early, because the requester's own deadline expires at about the full timeout.
   setTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
-export function relayTimer(context: StepContext, seqNo: number): void {
+export function onRelayTimer(context: StepContext, seqNo: number): void {
   const { draft, nowMs } = context
   const relay = draft.relays.get(seqNo)
   if (!relay) return
@@ -193,11 +200,11 @@ export function relayTimer(context: StepContext, seqNo: number): void {
 }
 
 /** Returns the source address in the ping or, if it has none, that of the datagram. */
-function replyTo({ sourceAddr, sourcePort }: Ping | IndirectPing, from: Endpoint): Endpoint {
-  const address = addressText(sourceAddr ?? new Uint8Array())
+function replyTo({ sourceAddr, sourcePort }: Ping | IndirectPing, from: GossipEndpoint): GossipEndpoint {
+  const address = formatNodeAddress(sourceAddr ?? new Uint8Array())
   return address === "" || sourcePort === 0 ? from : { address, port: sourcePort }
 }
 
-const highestProtocol = (node: Node): number => node.vsn[1] ?? 0
+const highestProtocol = (node: SwimNode): number => node.vsn[1] ?? 0
 /** Packets to a node that understands protocol version 5 carry a checksum, where memberlist would send one. */
-export const supportsChecksum = (node: Node): boolean => highestProtocol(node) >= 5
+export const supportsChecksum = (node: SwimNode): boolean => highestProtocol(node) >= 5

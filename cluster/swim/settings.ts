@@ -1,5 +1,5 @@
 /** memberlist's configuration, with units added to the names. */
-export interface Settings {
+export interface SwimSettings {
   /** The interval between probes. Each probe checks one member. */
   readonly probeIntervalMs: number
   /** Timeout of the direct ping, after which indirect pings are sent. */
@@ -32,7 +32,7 @@ export interface Settings {
 
 export type ProfileName = "lan" | "wan" | "local"
 
-const lan: Settings = {
+const lan: SwimSettings = {
   probeIntervalMs: 1000,
   probeTimeoutMs: 500,
   indirectChecks: 3,
@@ -53,7 +53,7 @@ const lan: Settings = {
 }
 
 /** memberlist's profiles. MetalLB uses `lan`, or `wan` with `--ml-wan-config`. `local` is for a single machine. */
-export const profiles: Readonly<Record<ProfileName, Settings>> = {
+export const swimProfiles: Readonly<Record<ProfileName, SwimSettings>> = {
   lan,
   wan: {
     ...lan,
@@ -80,6 +80,6 @@ export const profiles: Readonly<Record<ProfileName, Settings>> = {
 }
 
 /** Returns a named profile, or the LAN profile with overrides, as MetalLB's configuration file does. */
-export function settingsOf(profile: ProfileName | Partial<Settings>): Settings {
-  return typeof profile === "string" ? profiles[profile] : { ...lan, ...profile }
+export function resolveSwimSettings(profile: ProfileName | Partial<SwimSettings>): SwimSettings {
+  return typeof profile === "string" ? swimProfiles[profile] : { ...lan, ...profile }
 }

@@ -4,26 +4,26 @@ import { maxRingSize } from "../../protocols/memberlist/numbers.ts"
 import type { Member } from "../messages.ts"
 import { decodeNodeMeta } from "../node-meta.ts"
 import type { Broadcast } from "./broadcasts.ts"
-import type { Settings } from "./settings.ts"
+import type { SwimSettings } from "./settings.ts"
 
-export interface Endpoint {
+export interface GossipEndpoint {
   readonly address: string
   readonly port: number
 }
 
 /** An endpoint whose address has been checked. */
-export interface IpEndpoint extends Endpoint {
+export interface IpEndpoint extends GossipEndpoint {
   readonly address: Ip
 }
 
 /** The state machine's source of random numbers. */
-export interface Random {
+export interface RandomSource {
   /** Returns a uniformly distributed integer from 0 to 2³²−1. */
   u32(): number
 }
 
 /** An entry of the member table. `addr`, `meta` and `vsn` are forwarded unchanged. */
-export interface Node {
+export interface SwimNode {
   readonly name: string
   readonly addr: Uint8Array
   readonly port: number
@@ -48,7 +48,7 @@ export interface Suspicion {
   readonly changedMs: number
 }
 
-export interface Probe {
+export interface PendingProbe {
   readonly target: string
   readonly incarnation: number
   readonly seqNo: number
@@ -59,8 +59,8 @@ export interface Probe {
 }
 
 /** An indirect ping that this node sends for another member. */
-export interface Relay {
-  readonly requester: Endpoint
+export interface PingRelay {
+  readonly requester: GossipEndpoint
   readonly requesterSeqNo: number
   readonly nack: boolean
   readonly deadlineMs: number
@@ -69,29 +69,29 @@ export interface Relay {
 /** The purpose of an outbound stream. */
 export type StreamPurpose =
   | { readonly kind: "ping"; readonly seqNo: number }
-  | { readonly kind: "sync"; readonly peer: Endpoint }
-  | { readonly kind: "join"; readonly peer: Endpoint }
+  | { readonly kind: "sync"; readonly peer: GossipEndpoint }
+  | { readonly kind: "join"; readonly peer: GossipEndpoint }
 
 export interface JoinRound {
-  readonly waiting: readonly Endpoint[]
+  readonly waiting: readonly GossipEndpoint[]
   readonly active: number
   readonly expected: number
   readonly joined: number
   readonly errors: readonly string[]
 }
 
-export interface MachineConfig {
+export interface SwimConfig {
   readonly name: string
   readonly advertise: IpEndpoint
-  readonly settings: Settings
+  readonly settings: SwimSettings
   /** Bytes that encryption and the label add to each packet. */
   readonly overheadBytes: number
   /** This node's metadata. MetalLB's speakers have none. */
   readonly meta?: Uint8Array | undefined
 }
 
-export interface State extends MachineConfig {
-  readonly nodes: ReadonlyMap<string, Node>
+export interface SwimState extends SwimConfig {
+  readonly nodes: ReadonlyMap<string, SwimNode>
   /** Member names in probe order. */
   readonly ring: readonly string[]
   readonly ringIndex: number
@@ -110,32 +110,32 @@ export interface State extends MachineConfig {
   readonly nextGossipMs: number
   /** The gossip timer is running. It stops while the queue is empty. */
   readonly gossiping: boolean
-  readonly probe: Probe | undefined
+  readonly probe: PendingProbe | undefined
   readonly nextProbeMs: number
   /** True if a probe became due while the previous one was running. The next one then starts at once. */
   readonly isProbeDue: boolean
-  readonly relays: ReadonlyMap<number, Relay>
+  readonly relays: ReadonlyMap<number, PingRelay>
   /** The IDs of pending verifications, by ping sequence number. */
   readonly verifications: ReadonlyMap<number, string>
   readonly exchanges: ReadonlyMap<string, StreamPurpose>
   /** The earliest time for the next `catchUp`. */
   readonly nextCatchUpMs: number
   readonly opened: number
-  readonly peers: readonly Endpoint[]
+  readonly peers: readonly GossipEndpoint[]
   readonly round: JoinRound | undefined
   readonly failedRounds: number
 }
 
-export type Event =
+export type SwimEvent =
   | { readonly kind: "start" }
-  | { readonly kind: "packet"; readonly messages: readonly PacketMessage[]; readonly from: Endpoint }
+  | { readonly kind: "packet"; readonly messages: readonly PacketMessage[]; readonly from: GossipEndpoint }
   /** A request on an inbound stream. */
   | { readonly kind: "request"; readonly exchange: string; readonly message: StreamMessage }
   /** The result of a stream that an `open` effect started. */
   | { readonly kind: "reply"; readonly exchange: string; readonly message: StreamMessage }
   | { readonly kind: "no-reply"; readonly exchange: string; readonly reason: string }
   | { readonly kind: "timer"; readonly timer: string }
-  | { readonly kind: "peers"; readonly peers: readonly Endpoint[] }
+  | { readonly kind: "peers"; readonly peers: readonly GossipEndpoint[] }
   /** Replaces this node's metadata. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
   /** Starts a push/pull with the node. */
@@ -167,12 +167,12 @@ export type GossipRejection =
   /** This node's incarnation has reached the maximum. It has to leave and rejoin at 1. */
   | "incarnations-used-up"
 
-export type Effect =
-  | { readonly kind: "send"; readonly to: Endpoint; readonly payload: Uint8Array; readonly checksum: boolean }
+export type SwimEffect =
+  | { readonly kind: "send"; readonly to: GossipEndpoint; readonly payload: Uint8Array; readonly checksum: boolean }
   | {
       readonly kind: "open"
       readonly exchange: string
-      readonly to: Endpoint
+      readonly to: GossipEndpoint
       readonly message: StreamMessage
       readonly timeoutMs: number
     }
@@ -181,7 +181,7 @@ export type Effect =
   /** Replaces a timer of the same name. */
   | { readonly kind: "set-timer"; readonly timer: string; readonly afterMs: number }
   | { readonly kind: "cancel-timer"; readonly timer: string }
-  | { readonly kind: "member-event"; readonly event: "join" | "leave" | "update" | "conflict"; readonly node: Node }
+  | { readonly kind: "member-event"; readonly event: "join" | "leave" | "update" | "conflict"; readonly node: SwimNode }
   /** The member list has changed. */
   | { readonly kind: "members-changed" }
   /** A join was attempted with every missing peer. */
@@ -197,7 +197,7 @@ export type Effect =
   /** The leave message was sent. `complete` is false if the timeout expired before its last retransmission. */
   | { readonly kind: "left"; readonly complete: boolean }
 
-export const machineLimits = {
+export const swimLimits = {
   nodes: maxRingSize,
   /** Maximum number of members beyond twice the configured peers. Without encryption, names can be forged. */
   unknownMembers: 1024,
@@ -208,7 +208,7 @@ export const machineLimits = {
 } as const
 
 /** Returns the state before the `start` event, with an empty member table. */
-export function initialState(config: MachineConfig): State {
+export function initialSwimState(config: SwimConfig): SwimState {
   return {
     ...config,
     nodes: new Map(),
@@ -239,22 +239,28 @@ export function initialState(config: MachineConfig): State {
 }
 
 /** Returns the members sorted by name. */
-export function membersOf(state: State): Member[] {
+export function listMembers(state: SwimState): Member[] {
   return [...state.nodes.values()]
     .map(({ name, addr, port, state: is, meta }) => {
       const nodeMeta = decodeNodeMeta(meta)
-      return { name, address: addressText(addr), port, state: is, ...(nodeMeta === undefined ? {} : { nodeMeta }) }
+      return {
+        name,
+        address: formatNodeAddress(addr),
+        port,
+        state: is,
+        ...(nodeMeta === undefined ? {} : { nodeMeta }),
+      }
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-export const addressText = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
-export const endpointOf = (node: Pick<Node, "addr" | "port">): Endpoint => ({
-  address: addressText(node.addr),
+export const formatNodeAddress = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
+export const getNodeEndpoint = (node: Pick<SwimNode, "addr" | "port">): GossipEndpoint => ({
+  address: formatNodeAddress(node.addr),
   port: node.port,
 })
 /** Returns true if the node is alive or suspect. */
-export const isMember = (node: Node): boolean => node.state === "alive" || node.state === "suspect"
+export const isMember = (node: SwimNode): boolean => node.state === "alive" || node.state === "suspect"
 
 /** A token bucket that limits how fast a node's incarnation may rise. */
 export interface IncarnationBudget {

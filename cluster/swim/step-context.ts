@@ -8,29 +8,29 @@ import {
 } from "../../protocols/memberlist/message.ts"
 import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
 import { type Broadcast, takeBroadcasts } from "./broadcasts.ts"
-import { retransmitLimit } from "./formulas.ts"
+import { computeRetransmitLimit } from "./formulas.ts"
 import type {
-  Effect,
-  Endpoint,
-  Node,
+  SwimEffect,
+  GossipEndpoint,
+  SwimNode,
   StreamPurpose,
-  Random,
+  RandomSource,
   GossipRejection,
-  Relay,
-  State,
+  PingRelay,
+  SwimState,
   Suspicion,
 } from "./state.ts"
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 type Draft = Omit<
-  Mutable<State>,
+  Mutable<SwimState>,
   "nodes" | "ring" | "suspicions" | "queue" | "relays" | "verifications" | "exchanges"
 > & {
-  nodes: Map<string, Node>
+  nodes: Map<string, SwimNode>
   ring: string[]
   suspicions: Map<string, Suspicion>
   queue: Broadcast[]
-  relays: Map<number, Relay>
+  relays: Map<number, PingRelay>
   verifications: Map<number, string>
   exchanges: Map<string, StreamPurpose>
 }
@@ -38,12 +38,12 @@ type Draft = Omit<
 /** The working copy of the state and the collected effects of one step. */
 export interface StepContext {
   readonly draft: Draft
-  readonly effects: Effect[]
+  readonly effects: SwimEffect[]
   readonly nowMs: number
-  readonly random: Random
+  readonly random: RandomSource
 }
 
-export function createStepContext(state: State, nowMs: number, random: Random): StepContext {
+export function createStepContext(state: SwimState, nowMs: number, random: RandomSource): StepContext {
   const draft: Draft = {
     ...state,
     nodes: new Map(state.nodes),
@@ -57,17 +57,17 @@ export function createStepContext(state: State, nowMs: number, random: Random): 
   return { draft, effects: [], nowMs, random }
 }
 
-export function ownAddress(context: StepContext): Uint8Array {
+export function getOwnAddress(context: StepContext): Uint8Array {
   return ipToBytes(context.draft.advertise.address)
 }
 
 /** Returns the source fields of a ping. */
-export function pingSource(context: StepContext): Pick<Ping, "sourceAddr" | "sourcePort" | "sourceNode"> {
+export function getPingSource(context: StepContext): Pick<Ping, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft
-  return { sourceAddr: ownAddress(context), sourcePort: advertise.port, sourceNode: name }
+  return { sourceAddr: getOwnAddress(context), sourcePort: advertise.port, sourceNode: name }
 }
 
-export function nextSeqNo(context: StepContext): number {
+export function takeNextSeqNo(context: StepContext): number {
   context.draft.seqNo = (context.draft.seqNo + 1) >>> 0
   return context.draft.seqNo
 }
@@ -84,7 +84,7 @@ export function rejectMessage(context: StepContext, reason: GossipRejection, det
 export function openStream(
   context: StepContext,
   purpose: StreamPurpose,
-  to: Endpoint,
+  to: GossipEndpoint,
   message: StreamMessage,
   timeoutMs: number,
 ): void {
@@ -94,7 +94,7 @@ export function openStream(
 }
 
 /** Sends a message with as many piggybacked broadcasts as fit. */
-export function sendWithGossip(context: StepContext, to: Endpoint, message: PacketMessage): void {
+export function sendWithGossip(context: StepContext, to: GossipEndpoint, message: PacketMessage): void {
   const first = encodeMessage(message)
   const parts = [first, ...drawBroadcasts(context, first.length)]
   context.effects.push({ kind: "send", to, payload: encodeCompound(parts), checksum: false })
@@ -104,7 +104,11 @@ export function sendWithGossip(context: StepContext, to: Endpoint, message: Pack
 export function drawBroadcasts(context: StepContext, usedBytes: number): Uint8Array[] {
   const { draft } = context
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
-  const taken = takeBroadcasts(draft.queue, budget, retransmitLimit(draft.settings.retransmitMult, draft.nodes.size))
+  const taken = takeBroadcasts(
+    draft.queue,
+    budget,
+    computeRetransmitLimit(draft.settings.retransmitMult, draft.nodes.size),
+  )
   draft.queue = taken.queue
   if (taken.finished.some(({ isLeave }) => isLeave)) endLeave(context, true)
   return taken.messages
@@ -117,14 +121,14 @@ export function endLeave(context: StepContext, complete: boolean): void {
 }
 
 /** Picks up to `count` distinct candidates at random. */
-export function pickRandom<T>(candidates: readonly T[], count: number, random: Random): T[] {
+export function pickRandom<T>(candidates: readonly T[], count: number, random: RandomSource): T[] {
   const rest = [...candidates]
   shuffle(rest, random, count)
   return rest.slice(0, count)
 }
 
 /** Shuffles the first `count` positions in place (Fisher–Yates). */
-export function shuffle(items: unknown[], random: Random, count = items.length): void {
+export function shuffle(items: unknown[], random: RandomSource, count = items.length): void {
   for (let i = 0; i < Math.min(count, items.length - 1); i++) {
     const j = i + (random.u32() % (items.length - i))
     ;[items[i], items[j]] = [items[j], items[i]]
@@ -132,11 +136,12 @@ export function shuffle(items: unknown[], random: Random, count = items.length):
 }
 
 export const wireStates = ["alive", "suspect", "dead", "left"] as const
-export const pushPullNodes = (context: StepContext): PushPullNode[] => [...context.draft.nodes.values()].map(entryOf)
+export const listPushPullNodes = (context: StepContext): PushPullNode[] =>
+  [...context.draft.nodes.values()].map(entryOf)
 
 /** Caches the entry of each node, so that tables can be compared by identity. */
-const entries = new WeakMap<Node, PushPullNode>()
-function entryOf(node: Node): PushPullNode {
+const entries = new WeakMap<SwimNode, PushPullNode>()
+function entryOf(node: SwimNode): PushPullNode {
   const { name, addr, port, meta, vsn, incarnation, state } = node
   const known = entries.get(node)
   if (known !== undefined) return known

@@ -7,22 +7,35 @@ import {
   onIndirectPing,
   onNack,
   onPing,
-  probeDeadline,
-  probeTick,
-  probeTimeout,
-  relayTimer,
+  onProbeDeadline,
+  onProbeTick,
+  onProbeTimeout,
+  onRelayTimer,
   supportsChecksum,
 } from "./probe.ts"
-import { type Effect, type Endpoint, endpointOf, type Event, isMember, type Random, type State } from "./state.ts"
-import { catchUp, joinRound, onStreamReply, onStreamRequest, setPeers, syncTick, syncWith } from "./sync.ts"
-import { onVerifyTimeout, verify, verifyTimer } from "./verify.ts"
+import {
+  type SwimEffect,
+  type GossipEndpoint,
+  getNodeEndpoint,
+  type SwimEvent,
+  isMember,
+  type RandomSource,
+  type SwimState,
+} from "./state.ts"
+import { catchUp, runJoinRound, onStreamReply, onStreamRequest, setPeers, onSyncTick, syncWith } from "./sync.ts"
+import { onVerifyTimeout, verifyMember, onVerifyTimer } from "./verify.ts"
 import { createStepContext, drawBroadcasts, endLeave, pickRandom, setTimer, type StepContext } from "./step-context.ts"
 
 /** Timeout for sending the leave message, as in MetalLB. */
 const LEAVE_MS = 1000
 
 /** Applies an event and returns the next state with its effects. Deterministic, and does not modify `state`. */
-export function step(state: State, event: Event, nowMs: number, random: Random): [State, readonly Effect[]] {
+export function step(
+  state: SwimState,
+  event: SwimEvent,
+  nowMs: number,
+  random: RandomSource,
+): [SwimState, readonly SwimEffect[]] {
   const context = createStepContext(state, nowMs, random)
   switch (event.kind) {
     case "start":
@@ -57,7 +70,7 @@ export function step(state: State, event: Event, nowMs: number, random: Random):
       syncWith(context, event.node)
       break
     case "verify":
-      verify(context, event)
+      verifyMember(context, event)
       break
     case "leave":
       leave(context)
@@ -70,7 +83,7 @@ export function step(state: State, event: Event, nowMs: number, random: Random):
 }
 
 /** Starts a push/pull with nodes that gossip shows to have returned from the dead. */
-function syncWithReturnedNodes(before: State, context: StepContext): void {
+function syncWithReturnedNodes(before: SwimState, context: StepContext): void {
   for (const effect of context.effects) {
     // Only the node itself can confirm such a high incarnation.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high") catchUp(context, effect.node ?? "")
@@ -98,7 +111,7 @@ function updateMeta(context: StepContext, meta: Uint8Array): void {
   if (draft.leaving === "no") broadcastAlive(context)
 }
 
-function onMessage(context: StepContext, message: PacketMessage, from: Endpoint): void {
+function onMessage(context: StepContext, message: PacketMessage, from: GossipEndpoint): void {
   switch (message.kind) {
     case "ping":
       return onPing(context, message, from)
@@ -123,16 +136,16 @@ function onMessage(context: StepContext, message: PacketMessage, from: Endpoint)
 
 /** Timer handlers by the part of the name before the slash. The rest is passed as the argument. */
 const timers: Readonly<Record<string, (context: StepContext, nodeName: string) => void>> = {
-  probe: probeTick,
-  "probe-timeout": probeTimeout,
-  "probe-deadline": probeDeadline,
+  probe: onProbeTick,
+  "probe-timeout": onProbeTimeout,
+  "probe-deadline": onProbeDeadline,
   gossip,
-  "push-pull": syncTick,
+  "push-pull": onSyncTick,
   suspicion: onSuspicionTimeout,
-  relay: (context, seqNo) => relayTimer(context, Number(seqNo)),
-  verify: (context, seqNo) => verifyTimer(context, Number(seqNo)),
+  relay: (context, seqNo) => onRelayTimer(context, Number(seqNo)),
+  verify: (context, seqNo) => onVerifyTimer(context, Number(seqNo)),
   unverified: (context, seqNo) => onVerifyTimeout(context, Number(seqNo)),
-  join: joinRound,
+  join: runJoinRound,
   return: rejoin,
   leave: (context) => endLeave(context, false),
 }
@@ -169,7 +182,7 @@ function gossip(context: StepContext): void {
     const messages = drawBroadcasts(context, 0)
     if (messages.length === 0) return
     const payload = encodeCompound(messages)
-    context.effects.push({ kind: "send", to: endpointOf(node), payload, checksum: supportsChecksum(node) })
+    context.effects.push({ kind: "send", to: getNodeEndpoint(node), payload, checksum: supportsChecksum(node) })
   }
 }
 

@@ -1,15 +1,15 @@
 import type { PushPull, PushPullNode, StreamMessage } from "../../protocols/memberlist/message.ts"
 import { nodeState } from "../../protocols/memberlist/numbers.ts"
-import { pushPullDelayMs } from "./formulas.ts"
+import { computePushPullDelayMs } from "./formulas.ts"
 import { mergeRemoteState } from "./membership.ts"
-import { isForUs, onTcpPingResult } from "./probe.ts"
-import { type Endpoint, endpointOf, isMember, type JoinRound, machineLimits, type Node } from "./state.ts"
-import { openStream, pickRandom, pushPullNodes, rejectMessage, setTimer, type StepContext } from "./step-context.ts"
+import { isAddressedToSelf, onTcpPingResult } from "./probe.ts"
+import { type GossipEndpoint, getNodeEndpoint, isMember, type JoinRound, swimLimits, type SwimNode } from "./state.ts"
+import { openStream, pickRandom, listPushPullNodes, rejectMessage, setTimer, type StepContext } from "./step-context.ts"
 
 /** Starts the periodic push/pull with a random member. */
-export function syncTick(context: StepContext): void {
+export function onSyncTick(context: StepContext): void {
   const { draft, random } = context
-  setTimer(context, "push-pull", pushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
+  setTimer(context, "push-pull", computePushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
   const others = [...draft.nodes.values()].filter((node) => node.state === "alive" && node.name !== draft.name)
   const [partner] = pickRandom(others, 1, random)
   if (partner) exchangeTables(context, partner)
@@ -36,11 +36,11 @@ export function catchUp(context: StepContext, name: string): void {
   syncWith(context, name)
 }
 
-const exchangeTables = (context: StepContext, partner: Node): void =>
+const exchangeTables = (context: StepContext, partner: SwimNode): void =>
   openStream(
     context,
-    { kind: "sync", peer: endpointOf(partner) },
-    endpointOf(partner),
+    { kind: "sync", peer: getNodeEndpoint(partner) },
+    getNodeEndpoint(partner),
     ownTable(context, false),
     context.draft.settings.tcpTimeoutMs,
   )
@@ -48,7 +48,7 @@ const exchangeTables = (context: StepContext, partner: Node): void =>
 const ownTable = (context: StepContext, join: boolean): PushPull => ({
   kind: "push-pull",
   join,
-  nodes: pushPullNodes(context),
+  nodes: listPushPullNodes(context),
   userState: new Uint8Array(),
 })
 
@@ -59,7 +59,7 @@ export function onStreamRequest(context: StepContext, exchange: string, message:
     context.effects.push({ kind: "answer", exchange, message: ownTable(context, message.join) })
     const error = takeTable(context, message.nodes)
     if (error) rejectMessage(context, "incompatible-versions", error)
-  } else if (message.kind === "ping" && isForUs(context, message)) {
+  } else if (message.kind === "ping" && isAddressedToSelf(context, message)) {
     context.effects.push({
       kind: "answer",
       exchange,
@@ -97,7 +97,7 @@ export function onStreamReply(
  * Merges remote state, or returns an error message and merges nothing. `remote` is set if this node initiated the
  * exchange.
  */
-function takeTable(context: StepContext, nodes: readonly PushPullNode[], remote?: Endpoint): string | undefined {
+function takeTable(context: StepContext, nodes: readonly PushPullNode[], remote?: GossipEndpoint): string | undefined {
   const error = checkVersions(context, nodes)
   if (!error) mergeRemoteState(context, nodes, remote)
   return error
@@ -108,7 +108,7 @@ function takeTable(context: StepContext, nodes: readonly PushPullNode[], remote?
  * support.
  */
 export function checkVersions(context: StepContext, remote: readonly PushPullNode[]): string | undefined {
-  const all = [...pushPullNodes(context), ...remote]
+  const all = [...listPushPullNodes(context), ...remote]
   for (const [label, at] of [
     ["protocol", 0],
     ["application", 3],
@@ -130,12 +130,12 @@ export function checkVersions(context: StepContext, remote: readonly PushPullNod
 }
 
 /** Sets the expected members. Joins are retried for those that are missing. */
-export function setPeers(context: StepContext, peers: readonly Endpoint[]): void {
+export function setPeers(context: StepContext, peers: readonly GossipEndpoint[]): void {
   const { draft } = context
   const known = new Set(draft.peers.map(key))
-  draft.peers = peers.slice(0, machineLimits.peers)
+  draft.peers = peers.slice(0, swimLimits.peers)
   draft.failedRounds = 0
-  if (!draft.round) return joinRound(context)
+  if (!draft.round) return runJoinRound(context)
   // Add new peers to the current round, because the next may be a minute away.
   const added = missing(context).filter((peer) => !known.has(key(peer)))
   const { waiting, expected } = draft.round
@@ -146,7 +146,7 @@ const RETRY_MS = 1000
 /** The interval at which MetalLB's speakers retry missing peers. */
 const ROUND_MS = 60_000
 
-export function joinRound(context: StepContext): void {
+export function runJoinRound(context: StepContext): void {
   const { draft } = context
   // Retry after the temporary leave.
   if (draft.leaving === "away") return setTimer(context, "join", ROUND_MS)
@@ -157,7 +157,7 @@ export function joinRound(context: StepContext): void {
   advanceRound(context, draft.round)
 }
 
-function onJoinResult(context: StepContext, peer: Endpoint, error: string | undefined): void {
+function onJoinResult(context: StepContext, peer: GossipEndpoint, error: string | undefined): void {
   const { round } = context.draft
   if (!round) return
   const errors = error ? [...round.errors, `${peer.address}:${peer.port}: ${error}`] : round.errors
@@ -168,7 +168,7 @@ function advanceRound(context: StepContext, round: JoinRound): void {
   const { draft, random } = context
   const stillMissing = new Set(missing(context).map(key))
   let { waiting, active, joined } = round
-  while (active < machineLimits.concurrentJoins) {
+  while (active < swimLimits.concurrentJoins) {
     const [peer, ...rest] = waiting
     if (!peer) break
     waiting = rest
@@ -192,11 +192,11 @@ function advanceRound(context: StepContext, round: JoinRound): void {
 }
 
 /** Returns the expected peers that are not members. */
-function missing(context: StepContext): Endpoint[] {
+function missing(context: StepContext): GossipEndpoint[] {
   const { nodes, peers, advertise } = context.draft
-  const taken = new Set([...nodes.values()].filter(isMember).map((node) => key(endpointOf(node))))
+  const taken = new Set([...nodes.values()].filter(isMember).map((node) => key(getNodeEndpoint(node))))
   taken.add(key(advertise))
   return peers.filter((peer) => !taken.has(key(peer)))
 }
 
-const key = ({ address, port }: Endpoint): string => `${address} ${port}`
+const key = ({ address, port }: GossipEndpoint): string => `${address} ${port}`

@@ -1,10 +1,10 @@
 import { ipToBytes } from "../../protocols/ip.ts"
 import type { IndirectPing, Ping } from "../../protocols/memberlist/message.ts"
-import { type Effect, type Event, endpointOf, machineLimits, type Node } from "./state.ts"
-import { nextSeqNo, pickRandom, sendWithGossip, setTimer, pingSource, type StepContext } from "./step-context.ts"
+import { type SwimEffect, type SwimEvent, getNodeEndpoint, swimLimits, type SwimNode } from "./state.ts"
+import { takeNextSeqNo, pickRandom, sendWithGossip, setTimer, getPingSource, type StepContext } from "./step-context.ts"
 
-type EventOf<Kind extends Event["kind"]> = Extract<Event, { readonly kind: Kind }>
-type Target = Pick<Node, "addr" | "port">
+type EventOf<Kind extends SwimEvent["kind"]> = Extract<SwimEvent, { readonly kind: Kind }>
+type Target = Pick<SwimNode, "addr" | "port">
 
 /** A busy thread runs timers before it reads sockets. This last part of the timeout lets it read a pending ack. */
 const readMs = 5
@@ -13,15 +13,15 @@ const readMs = 5
  * Checks whether a node responds now, by sending direct and indirect pings at once. Does not affect membership. `at`
  * allows pinging a node that was reaped.
  */
-export function verify(context: StepContext, { id, node: name, at, timeoutMs }: EventOf<"verify">): void {
+export function verifyMember(context: StepContext, { id, node: name, at, timeoutMs }: EventOf<"verify">): void {
   const { draft } = context
   const target: Target | undefined = draft.nodes.get(name) ?? (at && { addr: ipToBytes(at.address), port: at.port })
-  if (!target || name === draft.name || draft.verifications.size >= machineLimits.verifications)
+  if (!target || name === draft.name || draft.verifications.size >= swimLimits.verifications)
     return reportOutcome(context, id, "unknown")
-  const seqNo = nextSeqNo(context)
+  const seqNo = takeNextSeqNo(context)
   draft.verifications.set(seqNo, id)
-  const ping: Ping = { kind: "ping", node: name, seqNo, ...pingSource(context) }
-  sendWithGossip(context, endpointOf(target), ping)
+  const ping: Ping = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
+  sendWithGossip(context, getNodeEndpoint(target), ping)
   const relays = [...draft.nodes.values()].filter(
     (node) => node.state === "alive" && node.name !== draft.name && node.name !== name,
   )
@@ -33,10 +33,10 @@ export function verify(context: StepContext, { id, node: name, at, timeoutMs }: 
     port,
     node: name,
     nack: false,
-    ...pingSource(context),
+    ...getPingSource(context),
   }
   for (const relay of pickRandom(relays, draft.settings.indirectChecks, context.random))
-    sendWithGossip(context, endpointOf(relay), indirect)
+    sendWithGossip(context, getNodeEndpoint(relay), indirect)
   setTimer(context, `verify/${seqNo}`, timeoutMs - readMs)
 }
 
@@ -51,7 +51,7 @@ export function onVerifyAck(context: StepContext, seqNo: number): boolean {
 }
 
 /** Starts the last `readMs` of the timeout, because an ack may still be in the socket buffer. */
-export function verifyTimer(context: StepContext, seqNo: number): void {
+export function onVerifyTimer(context: StepContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setTimer(context, `unverified/${seqNo}`, readMs)
 }
 
@@ -65,7 +65,7 @@ export function onVerifyTimeout(context: StepContext, seqNo: number): void {
 function reportOutcome(
   context: StepContext,
   id: string,
-  outcome: Extract<Effect, { kind: "verified" }>["outcome"],
+  outcome: Extract<SwimEffect, { kind: "verified" }>["outcome"],
 ): void {
   context.effects.push({ kind: "verified", id, outcome })
 }

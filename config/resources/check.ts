@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Schema } from "./schema.ts"
+import type { TypedSchema } from "./schema.ts"
 
 /** A field that violates its schema. */
 export interface SchemaProblem {
@@ -16,15 +16,15 @@ const maxProblems = 10
  * Validates a value against a schema, except for CEL rules. Removes null fields as the API server does, and keeps
  * unknown fields. Never throws.
  */
-export const validateSchema = <Value>(schema: Schema<Value>, value: unknown, path: string) =>
+export const validateSchema = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, true)
 
 /** Works like `validateSchema`, but checks only types and required fields. */
-export const validateTypes = <Value>(schema: Schema<Value>, value: unknown, path: string) =>
+export const validateTypes = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, false)
 
 function read<Value>(
-  schema: Schema<Value>,
+  schema: TypedSchema<Value>,
   value: unknown,
   path: string,
   limited: boolean,
@@ -35,7 +35,13 @@ function read<Value>(
 }
 
 /** Validates recursively, and returns the value without null fields. */
-function visit(schema: Schema, found: unknown, path: string, limited: boolean, problems: SchemaProblem[]): unknown {
+function visit(
+  schema: TypedSchema,
+  found: unknown,
+  path: string,
+  limited: boolean,
+  problems: SchemaProblem[],
+): unknown {
   if (problems.length >= maxProblems) return undefined
   // Webhooks parse large integers as BigInt. No field of a spec needs that precision.
   const value = typeof found === "bigint" ? Number(found) : found
@@ -60,7 +66,7 @@ function visit(schema: Schema, found: unknown, path: string, limited: boolean, p
   return Object.fromEntries(fields)
 }
 
-const types: Readonly<Record<Schema["type"], { is: (value: unknown) => boolean; called: string }>> = {
+const types: Readonly<Record<TypedSchema["type"], { is: (value: unknown) => boolean; called: string }>> = {
   string: { is: (value) => typeof value === "string", called: "a string" },
   integer: { is: Number.isInteger, called: "a whole number" },
   boolean: { is: (value) => typeof value === "boolean", called: "true or false" },
@@ -69,7 +75,7 @@ const types: Readonly<Record<Schema["type"], { is: (value: unknown) => boolean; 
 }
 
 /** Returns the constraints that a well-typed value violates. */
-function* brokenLimits(schema: Schema, value: unknown): Iterable<string> {
+function* brokenLimits(schema: TypedSchema, value: unknown): Iterable<string> {
   const { minLength = 0, maxLength = Infinity, minItems = 0, maxItems = Infinity, pattern, format } = schema
   const {
     minimum = format === "int32" ? -(2 ** 31) : -Infinity,

@@ -1,13 +1,13 @@
-import { list, object, text } from "./schema.ts"
+import { arrayField, objectField, stringField } from "./schema.ts"
 
 /** The schema of a Community's `spec`. */
-export const community = object("Community aliases that any BGPAdvertisement can use.", {
-  communities: list(
-    object(
+export const communitySchema = objectField("Community aliases that any BGPAdvertisement can use.", {
+  communities: arrayField(
+    objectField(
       {},
       {
-        name: text("The alias."),
-        value: text("The community: 65000:1, or large:65000:1:2 for a large community (RFC 8092)."),
+        name: stringField("The alias."),
+        value: stringField("The community: 65000:1, or large:65000:1:2 for a large community (RFC 8092)."),
       },
     ),
   ),

@@ -1,19 +1,19 @@
-import { labels, list, object, type CelRule, text } from "./schema.ts"
+import { labelsField, arrayField, objectField, type CelRule, stringField } from "./schema.ts"
 
 /** Fields that several kinds share. */
 
 /** Schema of `metav1.LabelSelector`. It accepts any operator, so that `selector.ts` can give Kubernetes' error message. */
-export const selector = (description: string) =>
-  object(
+export const selectorField = (description: string) =>
+  objectField(
     { description, "x-kubernetes-map-type": "atomic" },
     {
-      matchExpressions: list(
-        object(
+      matchExpressions: arrayField(
+        objectField(
           "One condition on a label.",
           {
-            key: text("The label's key."),
-            operator: text("In, NotIn, Exists or DoesNotExist."),
-            values: list(text(), {
+            key: stringField("The label's key."),
+            operator: stringField("In, NotIn, Exists or DoesNotExist."),
+            values: arrayField(stringField(), {
               description: "For In and NotIn, at least one value. For Exists and DoesNotExist, none.",
               "x-kubernetes-list-type": "atomic",
             }),
@@ -22,21 +22,21 @@ export const selector = (description: string) =>
         ),
         { description: "Conditions that must all hold.", "x-kubernetes-list-type": "atomic" },
       ),
-      matchLabels: labels("Labels that must all be present with these values."),
+      matchLabels: labelsField("Labels that must all be present with these values."),
     },
   )
 
 /** Returns the schema of a list of label selectors, of which at least one must match. */
-export const selectors = (description: string) =>
-  list(selector("Matches when all its terms match; an empty selector matches everything."), description)
+export const selectorListField = (description: string) =>
+  arrayField(selectorField("Matches when all its terms match; an empty selector matches everything."), description)
 
 /** The fields by which an advertisement selects pools. */
-export const poolChoice = {
-  ipAddressPoolSelectors: selectors(
+export const poolSelectionFields = {
+  ipAddressPoolSelectors: selectorListField(
     "Pools whose labels match any of these. If no pool is selected by name or label, all pools are.",
   ),
-  ipAddressPools: list(text(), "Pools by name. Unknown names are ignored."),
+  ipAddressPools: arrayField(stringField(), "Pools by name. Unknown names are ignored."),
 }
 
 /** A CEL rule that the API server evaluates. */
-export const rule = (expression: string, message: string): CelRule => ({ message, rule: expression })
+export const celRule = (expression: string, message: string): CelRule => ({ message, rule: expression })

@@ -31,20 +31,20 @@ export interface CelRule {
 declare const value: unique symbol
 
 /** An OpenAPI schema. `Value` is the type of valid values, and exists only at compile time. */
-export interface Schema<Value = unknown> extends SchemaOptions {
+export interface TypedSchema<Value = unknown> extends SchemaOptions {
   readonly type: "string" | "integer" | "boolean" | "array" | "object"
   readonly required?: readonly string[]
-  readonly properties?: Fields
-  readonly items?: Schema
+  readonly properties?: SchemaFields
+  readonly items?: TypedSchema
   /** The schema of a map's values. */
-  readonly additionalProperties?: Schema
+  readonly additionalProperties?: TypedSchema
   readonly [value]?: Value
 }
 
-export type Fields = Readonly<Record<string, Schema>>
+export type SchemaFields = Readonly<Record<string, TypedSchema>>
 
 /** The type of the values that a schema accepts. */
-export type TypeOf<Of extends Schema> = Of extends Schema<infer Value> ? Value : never
+export type TypeOf<Of extends TypedSchema> = Of extends TypedSchema<infer Value> ? Value : never
 
 /** Options, or only a description. */
 type SchemaDetails = string | SchemaOptions
@@ -52,43 +52,55 @@ const options = (details: SchemaDetails): SchemaOptions =>
   typeof details === "string" ? { description: details } : details
 
 /** Returns the schema of a string. */
-export const text = (details: SchemaDetails = {}): Schema<string> => ({ type: "string", ...options(details) })
+export const stringField = (details: SchemaDetails = {}): TypedSchema<string> => ({
+  type: "string",
+  ...options(details),
+})
 /** Returns the schema of a boolean. */
-export const flag = (details: SchemaDetails = {}): Schema<boolean> => ({ type: "boolean", ...options(details) })
+export const booleanField = (details: SchemaDetails = {}): TypedSchema<boolean> => ({
+  type: "boolean",
+  ...options(details),
+})
 /** Returns the schema of an integer. */
-export const integer = (details: SchemaDetails = {}): Schema<number> => ({ type: "integer", ...options(details) })
+export const integerField = (details: SchemaDetails = {}): TypedSchema<number> => ({
+  type: "integer",
+  ...options(details),
+})
 
 /** A string enum. Its type is `string`, because `validateTypes` accepts other values. */
-export const choice = (details: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): Schema<string> => ({
+export const enumField = (details: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): TypedSchema<string> => ({
   ...details,
   type: "string",
 })
 
 /** Returns the schema of an array of `items`. */
-export const list = <Item>(items: Schema<Item>, details: SchemaDetails = {}): Schema<readonly Item[]> => ({
+export const arrayField = <Item>(
+  items: TypedSchema<Item>,
+  details: SchemaDetails = {},
+): TypedSchema<readonly Item[]> => ({
   type: "array",
   ...options(details),
   items,
 })
 
 /** A map of strings. */
-export const labels = (details: SchemaDetails = {}): Schema<Readonly<Record<string, string>>> => ({
+export const labelsField = (details: SchemaDetails = {}): TypedSchema<Readonly<Record<string, string>>> => ({
   type: "object",
   ...options(details),
-  additionalProperties: text(),
+  additionalProperties: stringField(),
 })
 
-type ValueOf<Of extends Fields, Needed extends keyof Of> = Flat<
+type ValueOf<Of extends SchemaFields, Needed extends keyof Of> = Flat<
   { readonly [Name in Needed]: TypeOf<Of[Name]> } & { readonly [Name in Exclude<keyof Of, Needed>]?: TypeOf<Of[Name]> }
 >
 type Flat<Type> = { [Name in keyof Type]: Type[Name] }
 
 /** An object with these fields. Those that `required` does not name may be absent. */
-export const object = <Of extends Fields, Needed extends keyof Of & string = never>(
+export const objectField = <Of extends SchemaFields, Needed extends keyof Of & string = never>(
   details: SchemaDetails,
   properties: Of,
   required: readonly Needed[] = [],
-): Schema<ValueOf<Of, Needed>> & { readonly properties: Of } => ({
+): TypedSchema<ValueOf<Of, Needed>> & { readonly properties: Of } => ({
   type: "object",
   ...(required.length > 0 && { required }),
   ...options(details),

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { FrrHost, FrrStatus, FrrSession } from "../../config/frr-host.ts"
-import type { Time } from "../../kubernetes/client/time.ts"
-import { type FrrConfiguration, neighbourId, prefixesOf } from "../../protocols/frr/configuration.ts"
+import type { ClientClock } from "../../kubernetes/client/time.ts"
+import { type FrrConfiguration, formatNeighbourId, listRouterPrefixes } from "../../protocols/frr/configuration.ts"
 import { renderFrrConf } from "../../protocols/frr/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Result } from "../../common/result.ts"
@@ -11,7 +11,7 @@ import {
   readText,
   type ReloaderFiles,
   type ReloadStatus,
-  reloadStatus,
+  readReloadStatus,
   signalReloader,
   writeConfiguration,
 } from "./reloader-files.ts"
@@ -26,7 +26,7 @@ export interface FrrFilesOptions {
   /** Runs a command on bgpd's VTY socket. */
   readonly query: (command: string) => Promise<Result<string, string>>
   readonly log: Log
-  readonly time: Time
+  readonly time: ClientClock
 }
 
 export interface FrrFilesHost extends FrrHost {
@@ -47,7 +47,7 @@ const sessionPollMs = 2_000
  * Drives an FRR sidecar: writes `frr.conf`, signals the reloader, and polls the session states. The reloader validates
  * each file first, so a rejected one leaves the last valid configuration active.
  */
-export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
+export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   const { files, hostname, logLevel, debounceMs, query, log, time } = options
   const listeners = new Set<(status: FrrStatus) => void>()
   let wanted: FrrConfiguration | undefined
@@ -57,7 +57,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   let active: FrrConfiguration | undefined
   /** A reload is in progress. */
   let isReloading = false
-  let before: ReloadStatus | undefined = reloadStatus(files.status)
+  let before: ReloadStatus | undefined = readReloadStatus(files.status)
   let cancelWrite: (() => void) | undefined
   let cancelRetry: (() => void) | undefined
   let cancelStatusPoll: (() => void) | undefined
@@ -104,7 +104,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   /** Polls the reloader's status file. */
   function pollStatus(): void {
     cancelStatusPoll?.()
-    const status = reloadStatus(files.status)
+    const status = readReloadStatus(files.status)
     if (status !== undefined && status.written !== before?.written) {
       before = status
       onReloaded(status.outcome)
@@ -134,7 +134,9 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   async function querySessions(): Promise<void> {
     const answer = await query(showNeighborsCommand)
     if (answer.ok)
-      sessions = new Map(parseFrrNeighbors(answer.value).map(({ at, vrf, session }) => [neighbourId(at, vrf), session]))
+      sessions = new Map(
+        parseFrrNeighbors(answer.value).map(({ at, vrf, session }) => [formatNeighbourId(at, vrf), session]),
+      )
     else {
       sessions = new Map()
       if (queryError !== answer.error) log.warn("cannot read the session states from FRR", { reason: answer.error })
@@ -154,7 +156,7 @@ export function frrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   function publish(): void {
     const status: FrrStatus = omitUndefined({
       sessions: queryError === undefined ? sessions : unknownSessions(wanted, queryError),
-      announced: new Set(active?.routers.flatMap((router) => prefixesOf(router))),
+      announced: new Set(active?.routers.flatMap((router) => listRouterPrefixes(router))),
       problem,
     })
     if (isDeepStrictEqual(status, lastPublished)) return
@@ -191,7 +193,7 @@ const unknownSessions = (wanted: FrrConfiguration | undefined, reason: string): 
   new Map(
     wanted?.routers.flatMap(({ vrf, neighbours }) =>
       neighbours.map(({ at }) => [
-        neighbourId(at, vrf),
+        formatNeighbourId(at, vrf),
         { state: "idle", lastError: `cannot read the session state from FRR: ${reason}` } as const,
       ]),
     ),

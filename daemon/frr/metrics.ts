@@ -1,11 +1,11 @@
 import { parseFrrSessionState } from "../../config/frr-host.ts"
-import { isObject, type JsonObject, listOf, numberOf, parseJson, textOf } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, asNumber, parseJson, asString } from "../../kubernetes/client/json.ts"
 import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { bfdMetrics, type BfdSessionCounters } from "../metrics/bfd.ts"
-import { bgpSessionMetrics } from "../metrics/bgp.ts"
+import { exportBfdMetrics, type BfdSessionCounters } from "../metrics/bfd.ts"
+import { exportBgpSessionMetrics } from "../metrics/bgp.ts"
 import type { Exporter } from "../metrics/exporter.ts"
-import { type HttpHandler, text } from "../http/serve.ts"
+import { type HttpHandler, textResponse } from "../http/serve.ts"
 import { showNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
 import type { FrrDaemon } from "./vty.ts"
 
@@ -16,7 +16,7 @@ export type FrrQuery = (daemon: FrrDaemon, command: string) => Promise<Result<st
 const defaultPort = 179
 
 /** Exports FRR's counters under MetalLB's metric names. A daemon that does not respond is logged and skipped. */
-export async function frrMetrics(to: Exporter, query: FrrQuery, log: Log): Promise<void> {
+export async function exportFrrMetrics(to: Exporter, query: FrrQuery, log: Log): Promise<void> {
   const outputOf = async (daemon: FrrDaemon, command: string, description: string): Promise<string> => {
     const answer = await query(daemon, command)
     if (answer.ok) return answer.value
@@ -28,7 +28,7 @@ export async function frrMetrics(to: Exporter, query: FrrQuery, log: Log): Promi
     outputOf("bfdd", "show bfd peers json", "BFD peers"),
     outputOf("bfdd", "show bfd peers counters json", "BFD peers counters"),
   ])
-  bgpSessionMetrics(
+  exportBgpSessionMetrics(
     to,
     parseFrrNeighbors(neighbours).map(({ at, vrf, port = defaultPort, session }) => {
       const { state, prefixesSent = 0, messages } = session
@@ -43,21 +43,21 @@ export async function frrMetrics(to: Exporter, query: FrrQuery, log: Log): Promi
       }
     }),
   )
-  bfdMetrics(to, parseBfdPeers(paths, counters))
+  exportBfdMetrics(to, parseBfdPeers(paths, counters))
 }
 
 /** Joins bfdd's separate outputs for states and counters. */
 function parseBfdPeers(states: string, counters: string): readonly BfdSessionCounters[] {
-  const objectsIn = (answer: string) => listOf(parseJson(answer)).filter(isObject)
+  const objectsIn = (answer: string) => asArray(parseJson(answer)).filter(isObject)
   const identity = ({ peer, local, vrf, interface: device, multihop }: JsonObject) =>
     JSON.stringify([peer, local, vrf, device, multihop])
   const counted = new Map(objectsIn(counters).map((one) => [identity(one), one]))
   return objectsIn(states).map((path) => {
-    const count = (name: string): number => numberOf(counted.get(identity(path))?.[name])
+    const count = (name: string): number => asNumber(counted.get(identity(path))?.[name])
     return {
-      peer: textOf(path["peer"]),
-      vrf: textOf(path["vrf"]) || "default",
-      state: parseFrrSessionState("", textOf(path["status"])).bfd ?? "down",
+      peer: asString(path["peer"]),
+      vrf: asString(path["vrf"]) || "default",
+      state: parseFrrSessionState("", asString(path["status"])).bfd ?? "down",
       counters: {
         controlPacketInput: count("control-packet-input"),
         controlPacketOutput: count("control-packet-output"),
@@ -74,13 +74,13 @@ function parseBfdPeers(states: string, counters: string): readonly BfdSessionCou
 const daemons: readonly FrrDaemon[] = ["watchfrr", "zebra", "bgpd", "bfdd", "staticd"]
 
 /** Serves `/livez`, which MetalLB's manifests use to check that all FRR daemons run. */
-export function frrLiveness(query: FrrQuery): HttpHandler {
+export function createFrrLivenessHandler(query: FrrQuery): HttpHandler {
   return async ({ path }) => {
     if (path !== "/livez") return undefined
     const answers = await Promise.all(
       daemons.map(async (daemon) => ({ daemon, answer: await query(daemon, "show version") })),
     )
     const silent = answers.filter(({ answer }) => !answer.ok).map(({ daemon }) => daemon)
-    return silent.length === 0 ? text("ok") : text(`not running: ${silent.join(", ")}`, 404)
+    return silent.length === 0 ? textResponse("ok") : textResponse(`not running: ${silent.join(", ")}`, 404)
   }
 }

@@ -1,5 +1,5 @@
 import { type FrrMessageCounts, type FrrSession, parseFrrSessionState } from "../../config/frr-host.ts"
-import { isObject, type JsonObject, numberOf, objectAt, parseJson, textOf } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** A BGP neighbor as FRR reports it. */
@@ -16,10 +16,10 @@ export const showNeighborsCommand = "show bgp vrf all neighbors json"
 
 /** Parses the output of `showNeighborsCommand`. Skips malformed entries. */
 export const parseFrrNeighbors = (text: string): readonly FrrNeighbour[] =>
-  Object.entries(objectAt(parseJson(text))).flatMap(([vrf, neighbours]) =>
-    Object.entries(objectAt(neighbours)).flatMap(([at, neighbour]) => {
+  Object.entries(getObjectAt(parseJson(text))).flatMap(([vrf, neighbours]) =>
+    Object.entries(getObjectAt(neighbours)).flatMap(([at, neighbour]) => {
       if (!isObject(neighbour)) return []
-      const port = numberOf(neighbour["portForeign"])
+      const port = asNumber(neighbour["portForeign"])
       return [
         omitUndefined({
           at,
@@ -32,21 +32,21 @@ export const parseFrrNeighbors = (text: string): readonly FrrNeighbour[] =>
   )
 
 function parseSession(neighbour: JsonObject): FrrSession {
-  const stats = objectAt(neighbour, "messageStats")
-  const families = Object.values(objectAt(neighbour, "addressFamilyInfo"))
-  const bfd = textOf(objectAt(neighbour, "peerBfdInfo")["status"]).toLowerCase()
-  const { state, bfd: path } = parseFrrSessionState(textOf(neighbour["bgpState"]), bfd)
+  const stats = getObjectAt(neighbour, "messageStats")
+  const families = Object.values(getObjectAt(neighbour, "addressFamilyInfo"))
+  const bfd = asString(getObjectAt(neighbour, "peerBfdInfo")["status"]).toLowerCase()
+  const { state, bfd: path } = parseFrrSessionState(asString(neighbour["bgpState"]), bfd)
   return omitUndefined({
     state,
     bfd: path,
-    lastError: textOf(neighbour["lastNotificationReason"]) || textOf(neighbour["lastResetDueTo"]) || undefined,
-    prefixesSent: families.reduce<number>((sum, one) => sum + numberOf(objectAt(one)["sentPrefixCounter"]), 0),
+    lastError: asString(neighbour["lastNotificationReason"]) || asString(neighbour["lastResetDueTo"]) || undefined,
+    prefixesSent: families.reduce<number>((sum, one) => sum + asNumber(getObjectAt(one)["sentPrefixCounter"]), 0),
     messages: { sent: parseCounts(stats, "Sent"), received: parseCounts(stats, "Recv") },
   })
 }
 
 const parseCounts = (stats: JsonObject, direction: "Sent" | "Recv"): FrrMessageCounts => {
-  const count = (name: string): number => numberOf(stats[`${name}${direction}`])
+  const count = (name: string): number => asNumber(stats[`${name}${direction}`])
   return {
     opens: count("opens"),
     updates: count("updates"),

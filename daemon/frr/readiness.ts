@@ -1,5 +1,5 @@
 import type { SessionReport } from "../../actors/session/messages.ts"
-import type { Time } from "../../kubernetes/client/time.ts"
+import type { ClientClock } from "../../kubernetes/client/time.ts"
 
 /** The peers reach FRR a moment after the speaker has its configuration. */
 const minWaitMs = 1_000
@@ -10,7 +10,7 @@ const maxWaitMs = 30_000
  * Delays readiness until FRR's sessions are established, so that a rolling update never leaves the router without
  * routes. `missing` returns the reason to wait. Once ready, the speaker stays ready.
  */
-export function awaitFrrSessions(time: Pick<Time, "monotonicMs">) {
+export function awaitFrrSessions(time: Pick<ClientClock, "monotonicMs">) {
   let fromMs: number | undefined
   let ready = false
   return {

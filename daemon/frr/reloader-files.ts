@@ -12,7 +12,7 @@ export interface ReloaderFiles {
   readonly lastError: string
 }
 
-export const reloaderFiles = (directory: string): ReloaderFiles => ({
+export const getReloaderFiles = (directory: string): ReloaderFiles => ({
   configuration: path.join(directory, "frr.conf"),
   pid: path.join(directory, "reloader.pid"),
   lock: path.join(directory, "lock"),
@@ -45,7 +45,7 @@ export interface ReloadStatus {
 }
 
 /** Reads the status file (`<epoch seconds> success|failure`). Returns undefined before the first reload. */
-export function reloadStatus(file: string): ReloadStatus | undefined {
+export function readReloadStatus(file: string): ReloadStatus | undefined {
   const text = readText(file)
   if (text === undefined) return undefined
   const [, seconds = "", outcome] = /^(\d+) (success|failure)\s*$/.exec(text) ?? []

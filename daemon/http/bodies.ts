@@ -6,7 +6,7 @@ interface PendingBody {
   drop: (() => void) | undefined
 }
 
-export interface Body {
+export interface RequestBody {
   readonly text: string
   /** Returns the body's size to the memory budget. */
   readonly release: () => void
@@ -32,7 +32,7 @@ export class BodyReader {
   }
 
   /** Returns undefined, and closes the connection, if the body was dropped or the client disconnected. */
-  read(request: IncomingMessage): Promise<Body | undefined> {
+  read(request: IncomingMessage): Promise<RequestBody | undefined> {
     return new Promise((resolve) => {
       const parts: Buffer[] = []
       const reading: PendingBody = { bytes: 0, drop: () => abort() }

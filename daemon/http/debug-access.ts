@@ -3,7 +3,7 @@ import { createAccessCheck } from "../../kubernetes/client/access.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { debugAudience } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
-import { type HttpHandler, text } from "./serve.ts"
+import { type HttpHandler, textResponse } from "./serve.ts"
 
 /**
  * Returns a handler that refuses POST requests (capture and probes) without a debug token, and passes on all others.
@@ -21,8 +21,8 @@ export function requireDebugToken(cluster: Cluster, namespace: string): HttpHand
     if (method !== "POST" || isPodToken(authorization)) return undefined
     const access = await review.check(authorization)
     if (access.kind === "allowed") return undefined
-    if (access.kind === "unavailable") return text(`The speaker cannot check the token: ${access.reason}`, 503)
-    return text(`${access.text}. ${hint}`, access.kind === "forbidden" ? 403 : 401)
+    if (access.kind === "unavailable") return textResponse(`The speaker cannot check the token: ${access.reason}`, 503)
+    return textResponse(`${access.text}. ${hint}`, access.kind === "forbidden" ? 403 : 401)
   }
 }
 

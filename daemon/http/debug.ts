@@ -1,23 +1,23 @@
 import pkg from "../../package.json" with { type: "json" }
 import type { System } from "../../supervision/system.ts"
-import { type HttpHandler, json, text } from "./serve.ts"
+import { type HttpHandler, jsonResponse, textResponse } from "./serve.ts"
 
 /** Serves the actor tree as JSON, for `troupe actors`. */
-export const actorsHandler =
+export const createActorsHandler =
   (system: System): HttpHandler =>
   async ({ path }) =>
     path === "/debug/actors"
-      ? json({ version: pkg.version, counters: system.counters(), tree: await system.snapshot() })
+      ? jsonResponse({ version: pkg.version, counters: system.counters(), tree: await system.snapshot() })
       : undefined
 
 /** Serves `POST /debug/actors/kill`, which crashes one actor. It needs the debug socket and `--debug-kill`. */
-export const killHandler =
+export const createKillHandler =
   (system: System, allowed: boolean): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/actors/kill") return undefined
-    if (method !== "POST") return text("use POST", 405)
-    if (!allowed) return text("killing actors needs the debug socket and --debug-kill", 403)
+    if (method !== "POST") return textResponse("use POST", 405)
+    if (!allowed) return textResponse("killing actors needs the debug socket and --debug-kill", 403)
     const target = query.get("path") ?? ""
     const killed = await system.kill(target, "killed by request")
-    return killed ? text(`killed ${target}`) : text(`no actor at ${JSON.stringify(target)}`, 404)
+    return killed ? textResponse(`killed ${target}`) : textResponse(`no actor at ${JSON.stringify(target)}`, 404)
   }

@@ -1,14 +1,14 @@
-import { type HttpHandler, text } from "./serve.ts"
+import { type HttpHandler, textResponse } from "./serve.ts"
 
 /** Serves `/healthz`, which always succeeds, and `/readyz`, which fails while `notReady` returns a reason. */
-export const healthHandler =
+export const createHealthHandler =
   (
     notReady: () => string | undefined | Promise<string | undefined>,
     readyText: () => string = () => "ok",
   ): HttpHandler =>
   async ({ path }) => {
-    if (path === "/healthz") return text("ok")
+    if (path === "/healthz") return textResponse("ok")
     if (path !== "/readyz") return undefined
     const reason = await notReady()
-    return reason === undefined ? text(readyText()) : text(`not ready: ${reason}`, 503)
+    return reason === undefined ? textResponse(readyText()) : textResponse(`not ready: ${reason}`, 503)
   }

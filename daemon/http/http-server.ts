@@ -51,13 +51,13 @@ async function createHttp1(
   }
   if (!tls) return http.createServer(timeouts, listener)
   const https = await import("node:https")
-  return https.createServer({ ...timeouts, keepAliveTimeout: keepAliveTimeoutMs, ...secureOptions(tls) }, listener)
+  return https.createServer({ ...timeouts, keepAliveTimeout: keepAliveTimeoutMs, ...toSecureOptions(tls) }, listener)
 }
 
 async function createHttp2(tls: ServerTls, listener: http.RequestListener): Promise<Http2SecureServer> {
   const http2 = await import("node:http2")
   const server = http2.createSecureServer({
-    ...secureOptions(tls),
+    ...toSecureOptions(tls),
     allowHTTP1: true,
     settings: { maxConcurrentStreams: 100 },
   })
@@ -67,7 +67,7 @@ async function createHttp2(tls: ServerTls, listener: http.RequestListener): Prom
   return server
 }
 
-export const secureOptions = ({ settings, pair }: ServerTls) => ({
+export const toSecureOptions = ({ settings, pair }: ServerTls) => ({
   ...settings,
   cert: pair.cert,
   key: pair.key.reveal(),

@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto"
-import { pause, realTime, type Time } from "../../kubernetes/client/time.ts"
+import { sleep, systemClock, type ClientClock } from "../../kubernetes/client/time.ts"
 import type { AccessCheck } from "../../kubernetes/client/access.ts"
 import { dayMs, type KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { orderSelfSigned } from "../../kubernetes/certificates/order.ts"
@@ -7,7 +7,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { TlsSettings } from "../flags/tls.ts"
 import { type CertificateWatcher, watchCertificateFiles, readCertificateFiles } from "./certificate-files.ts"
-import { type HandlerResponse, type HttpHandler, type HttpServer, serve, text } from "./serve.ts"
+import { type HandlerResponse, type HttpHandler, type HttpServer, serveHttp, textResponse } from "./serve.ts"
 
 export interface MetricsPort {
   readonly host: string
@@ -20,11 +20,11 @@ export interface MetricsPort {
   /** Handlers that need no authorization. */
   readonly others?: readonly HttpHandler[]
   readonly log: Log
-  readonly time?: Time
+  readonly time?: ClientClock
 }
 
 /** Serves `/metrics` in Prometheus' text format. Concurrent requests share one scrape. */
-export function metricsHandler(read: () => Promise<string>): HttpHandler {
+export function createMetricsHandler(read: () => Promise<string>): HttpHandler {
   let scrape: Promise<string> | undefined
   return async ({ path }) => {
     if (path !== "/metrics") return undefined
@@ -40,13 +40,13 @@ export function metricsHandler(read: () => Promise<string>): HttpHandler {
 export async function openMetrics({
   certDirectory,
   settings,
-  time = realTime,
+  time = systemClock,
   ...port
 }: MetricsPort): Promise<Result<HttpServer, string>> {
   const pair = certDirectory === "" ? await selfSigned(time) : readCertificateFiles(certDirectory)
   if (!pair.ok) return pair
   const handlers = [authorizeMetrics(port.access, port.metrics, port.log), ...(port.others ?? [])]
-  const served = await serve({ host: port.host, port: port.port, tls: { settings, pair: pair.value } }, handlers)
+  const served = await serveHttp({ host: port.host, port: port.port, tls: { settings, pair: pair.value } }, handlers)
   if (!served.ok) return served
   const server = served.value
   const renewed = (pair: KeyPair) => {
@@ -69,11 +69,16 @@ export async function openMetrics({
 const validityCheckMs = 60_000
 
 /** Replaces the certificate when it is not yet valid or about to expire, for example after the clock was corrected. */
-function renewSelfSigned(first: KeyPair, onRenewed: (pair: KeyPair) => void, log: Log, time: Time): CertificateWatcher {
+function renewSelfSigned(
+  first: KeyPair,
+  onRenewed: (pair: KeyPair) => void,
+  log: Log,
+  time: ClientClock,
+): CertificateWatcher {
   const stopped = new AbortController()
   async function run(): Promise<void> {
     let certificate = new X509Certificate(first.cert)
-    for (; !stopped.signal.aborted; await pause(time, validityCheckMs, stopped.signal)) {
+    for (; !stopped.signal.aborted; await sleep(time, validityCheckMs, stopped.signal)) {
       const nowMs = time.wallMs()
       if (certificate.validFromDate.getTime() <= nowMs && nowMs < certificate.validToDate.getTime() - dayMs) continue
       const pair = await selfSigned(time)
@@ -87,7 +92,7 @@ function renewSelfSigned(first: KeyPair, onRenewed: (pair: KeyPair) => void, log
   return { stop: async () => stopped.abort() }
 }
 
-async function selfSigned(time: Time): Promise<Result<KeyPair, string>> {
+async function selfSigned(time: ClientClock): Promise<Result<KeyPair, string>> {
   try {
     return ok(await orderSelfSigned(time.wallMs()))
   } catch (error) {
@@ -100,7 +105,7 @@ export function authorizeMetrics(authorizer: AccessCheck, handler: HttpHandler, 
   let lastLoggedReason = ""
   return async (request) => {
     if (request.path !== "/metrics") return undefined
-    if (request.method !== "GET" && request.method !== "HEAD") return text("use GET", 405)
+    if (request.method !== "GET" && request.method !== "HEAD") return textResponse("use GET", 405)
     const access = await authorizer.check(request.header("authorization"))
     if (access.kind === "allowed") return handler(request)
     if (access.kind === "unavailable" && access.reason !== lastLoggedReason) {
@@ -113,9 +118,9 @@ export function authorizeMetrics(authorizer: AccessCheck, handler: HttpHandler, 
 
 const refusals = {
   unauthenticated: (message: string): HandlerResponse => ({
-    ...text(message, 401),
+    ...textResponse(message, 401),
     headers: { "www-authenticate": "Bearer" },
   }),
-  forbidden: (message: string): HandlerResponse => text(message, 403),
-  unavailable: (message: string): HandlerResponse => text(message, 503),
+  forbidden: (message: string): HandlerResponse => textResponse(message, 403),
+  unavailable: (message: string): HandlerResponse => textResponse(message, 503),
 }

@@ -3,12 +3,12 @@ import * as pprof from "pprof-format"
 /** One call stack with what was measured in it. */
 export interface StackSample {
   /** The innermost frame first. */
-  readonly frames: readonly Frame[]
+  readonly frames: readonly StackFrame[]
   /** One for each of the profile's value types. */
   readonly values: readonly number[]
 }
 
-export interface Frame {
+export interface StackFrame {
   readonly function: string
   readonly file: string
   /** The line number, starting at 1. It is 0 if unknown. */
@@ -40,7 +40,7 @@ export function encodeProfile(profile: Profile): Uint8Array {
   })
   // V8 reports the line on which a function starts, so each function has one location, with the same ID.
   const ids = new Map<string, number>()
-  function addFrame(frame: Frame): number {
+  function addFrame(frame: StackFrame): number {
     const key = `${frame.function}\0${frame.file}\0${frame.line}`
     const known = ids.get(key)
     if (known !== undefined) return known

@@ -1,8 +1,8 @@
 import { Session } from "node:inspector/promises"
 import { gzipSync } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Frame, Profile, StackSample } from "./pprof-format.ts"
-import { type HandlerResponse, type HttpHandler, type ListenAt, text } from "./serve.ts"
+import type { StackFrame, Profile, StackSample } from "./pprof-format.ts"
+import { type HandlerResponse, type HttpHandler, type HttpListenAddress, textResponse } from "./serve.ts"
 
 /** Go's default sampling rates: 100 Hz for CPU, and every 512 KiB for the heap. */
 const cpuPeriodUs = 10_000
@@ -10,7 +10,7 @@ const heapPeriodBytes = 512 * 1024
 const maxSeconds = 300
 
 /** Parses `host:port`, or `:port` for all addresses. */
-export function profilingAddress(address: string): Result<ListenAt, string> {
+export function parseProfilingAddress(address: string): Result<HttpListenAddress, string> {
   const parts = /^(.*):(\d{1,5})$/.exec(address)
   const port = Number(parts?.[2])
   if (!parts || port > 65_535) return err(`pprof-bind-address: ${JSON.stringify(address)} is not host:port`)
@@ -32,12 +32,12 @@ export async function startProfiling(): Promise<Profiling> {
   await session.post("HeapProfiler.startSampling", { samplingInterval: heapPeriodBytes })
   let busy = false
   const handler: HttpHandler = async ({ path, query }) => {
-    if (path === "/debug/pprof/" || path === "/debug/pprof") return text("profile?seconds=30\nheap")
+    if (path === "/debug/pprof/" || path === "/debug/pprof") return textResponse("profile?seconds=30\nheap")
     if (path === "/debug/pprof/heap") return binary(await heapProfile(session))
     if (path !== "/debug/pprof/profile") return undefined
     const seconds = Number(query.get("seconds") ?? "30")
-    if (!(seconds > 0 && seconds <= maxSeconds)) return text(`seconds must be 1 to ${maxSeconds}`, 400)
-    if (busy) return text("Could not enable CPU profiling: cpu profiling already in use", 500)
+    if (!(seconds > 0 && seconds <= maxSeconds)) return textResponse(`seconds must be 1 to ${maxSeconds}`, 400)
+    if (busy) return textResponse("Could not enable CPU profiling: cpu profiling already in use", 500)
     busy = true
     try {
       return await binary(await cpuProfile(session, seconds * 1000))
@@ -59,7 +59,7 @@ interface CallFrame {
   readonly lineNumber: number
 }
 
-const frameOf = ({ functionName, url, lineNumber }: CallFrame): Frame => ({
+const frameOf = ({ functionName, url, lineNumber }: CallFrame): StackFrame => ({
   function: functionName || "(anonymous)",
   file: url.replace(/^file:\/\//, ""),
   line: lineNumber + 1,
@@ -86,7 +86,7 @@ async function cpuProfile(session: Session, durationMs: number): Promise<Profile
   }
   const stacks: StackSample[] = []
   for (const [id, { count, us }] of measured) {
-    const frames: Frame[] = []
+    const frames: StackFrame[] = []
     for (let at = byId.get(id); at !== undefined; at = byId.get(parents.get(at.id) ?? 0))
       if (at.callFrame.functionName !== "(root)") frames.push(frameOf(at.callFrame))
     // As in Go, idle time is left out.
@@ -108,7 +108,7 @@ async function cpuProfile(session: Session, durationMs: number): Promise<Profile
 async function heapProfile(session: Session): Promise<Profile> {
   const { profile } = await session.post("HeapProfiler.getSamplingProfile")
   const stacks: StackSample[] = []
-  const walk = (node: typeof profile.head, above: readonly Frame[]): void => {
+  const walk = (node: typeof profile.head, above: readonly StackFrame[]): void => {
     const frames = node.callFrame.functionName === "(root)" ? above : [frameOf(node.callFrame), ...above]
     if (node.selfSize > 0 && frames.length > 0) stacks.push({ frames, values: [node.selfSize] })
     for (const child of node.children) walk(child, frames)

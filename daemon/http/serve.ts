@@ -5,7 +5,7 @@ import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { BodyReader } from "./bodies.ts"
 import { ConnectionLimiter } from "./connections.ts"
-import { createHttpServer, formatListenError, secureOptions, type ServerTls } from "./http-server.ts"
+import { createHttpServer, formatListenError, toSecureOptions, type ServerTls } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
 import { RequestQueue, type RequestRefusal } from "./requests.ts"
 
@@ -61,16 +61,16 @@ export type RefusalReason =
   | RequestRefusal
 
 /** Builds a plain-text response with a trailing newline. */
-export const text = (body: string, status = 200): HandlerResponse => ({ status, body: `${body}\n` })
+export const textResponse = (body: string, status = 200): HandlerResponse => ({ status, body: `${body}\n` })
 /** Builds a JSON response. */
-export const json = (value: unknown, status = 200): HandlerResponse => ({
+export const jsonResponse = (value: unknown, status = 200): HandlerResponse => ({
   status,
   type: "application/json",
   body: `${JSON.stringify(value)}\n`,
 })
 
 /** Where to listen: a TCP port, or a Unix socket that only its owner may open. */
-export type ListenAt =
+export type HttpListenAddress =
   | {
       readonly host: string
       readonly port: number
@@ -97,7 +97,10 @@ const lingerMs = 1_000
  * Starts an HTTP server. The first handler that returns a response wins. No response gives 404, and an exception gives
  * 500. The error names the address and the cause.
  */
-export async function serve(at: ListenAt, handlers: readonly HttpHandler[]): Promise<Result<HttpServer, string>> {
+export async function serveHttp(
+  at: HttpListenAddress,
+  handlers: readonly HttpHandler[],
+): Promise<Result<HttpServer, string>> {
   const refused = new Map<RefusalReason, number>()
   const refuse = (reason: RefusalReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
   const connections = new ConnectionLimiter(connectionLimits, refuse)
@@ -107,9 +110,10 @@ export async function serve(at: ListenAt, handlers: readonly HttpHandler[]): Pro
 
   async function respond(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
     const head = headOf(request)
-    const early = head === undefined ? text("bad request", 400) : refusedByHead(request, head, rules)
+    const early = head === undefined ? textResponse("bad request", 400) : refusedByHead(request, head, rules)
     if (early !== undefined) refuse("headers")
-    if (head === undefined || early !== undefined) return send(response, early ?? text("bad request", 400), request)
+    if (head === undefined || early !== undefined)
+      return send(response, early ?? textResponse("bad request", 400), request)
     const body = hasBody(request) ? await bodies.read(request) : { text: "", release: () => undefined }
     if (body === undefined) return
     const answered = connections.answering(request.socket)
@@ -142,7 +146,7 @@ export async function serve(at: ListenAt, handlers: readonly HttpHandler[]): Pro
         ok({
           port,
           use: (pair) => {
-            if (tls && "setSecureContext" in server) server.setSecureContext(secureOptions({ ...tls, pair }))
+            if (tls && "setSecureContext" in server) server.setSecureContext(toSecureOptions({ ...tls, pair }))
           },
           refused: () => refused,
           close: () =>
@@ -182,10 +186,10 @@ function refusedByHead(
 ): HandlerResponse | undefined {
   const early = rules?.refuse?.(head)
   if (early !== undefined || !hasBody(request)) return early
-  if (rules === undefined) return text("this port does not accept request bodies", 413)
+  if (rules === undefined) return textResponse("this port does not accept request bodies", 413)
   const length = request.headers["content-length"]
-  if (length === undefined) return text("the Content-Length header is missing", 411)
-  return Number(length) > rules.limitBytes ? text("the body is too large", 413) : undefined
+  if (length === undefined) return textResponse("the Content-Length header is missing", 411)
+  return Number(length) > rules.limitBytes ? textResponse("the body is too large", 413) : undefined
 }
 
 /** Sends the response. If `unread` has a body, its connection is closed. */
@@ -204,9 +208,9 @@ function send(response: http.ServerResponse, answer: HandlerResponse, unread?: h
 
 async function dispatch(request: HandlerRequest, handlers: readonly HttpHandler[]): Promise<HandlerResponse> {
   try {
-    return (await runHandlers(handlers, request)) ?? text("not found", 404)
+    return (await runHandlers(handlers, request)) ?? textResponse("not found", 404)
   } catch {
-    return text("internal error", 500)
+    return textResponse("internal error", 500)
   }
 }
 

@@ -7,7 +7,7 @@ export type BfdSessionCounters = Pick<BfdSessionReport, "peer" | "vrf" | "state"
 }
 
 /** Exports the BFD metrics of MetalLB's FRR mode. */
-export function bfdMetrics(to: Exporter, sessions: readonly BfdSessionCounters[]): void {
+export function exportBfdMetrics(to: Exporter, sessions: readonly BfdSessionCounters[]): void {
   const labels = ["peer", "vrf"]
   // Sessions with the same peer and different source addresses share one label set.
   const byPeer = Map.groupBy(sessions, ({ peer, vrf = "default" }) => `${peer} ${vrf}`)

@@ -13,8 +13,8 @@ const labels = ["peer", "vrf"]
  * Exports the BGP metrics of both MetalLB's native mode and its FRR mode, so that either dashboard works. `peer` is
  * `<address>:<port>`.
  */
-export function bgpMetrics(to: Exporter, sessions: readonly SessionReport[]): void {
-  bgpSessionMetrics(to, sessions)
+export function exportBgpMetrics(to: Exporter, sessions: readonly SessionReport[]): void {
+  exportBgpSessionMetrics(to, sessions)
   const { samples, sum } = byPeer(sessions)
   to.gauge(
     "metallb_bgp_pending_prefixes_total",
@@ -46,7 +46,7 @@ export function bgpMetrics(to: Exporter, sessions: readonly SessionReport[]): vo
 }
 
 /** Exports the BGP metrics of MetalLB's FRR mode. */
-export function bgpSessionMetrics(to: Exporter, sessions: readonly BgpSessionCounters[]): void {
+export function exportBgpSessionMetrics(to: Exporter, sessions: readonly BgpSessionCounters[]): void {
   const { samples, sum } = byPeer(sessions)
   to.gauge(
     "metallb_bgp_session_up",

@@ -1,17 +1,17 @@
-import type { AllocatorMetrics, WriterMetrics } from "../../actors/allocator/messages.ts"
+import type { AllocatorMetrics, StatusWriterMetrics } from "../../actors/allocator/messages.ts"
 import type { Exporter, Samples } from "./exporter.ts"
 import type { Leadership } from "../leadership.ts"
-import { clientMetrics } from "./metrics.ts"
+import { exportClientMetrics } from "./metrics.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 /** Metrics that only the leading controller has. */
 export interface ActiveControllerMetrics {
   readonly allocator: AllocatorMetrics
-  readonly writer: WriterMetrics
+  readonly writer: StatusWriterMetrics
 }
 
 /** Returns the work queues under the names of MetalLB's controllers. Status writes have their own queue. */
-export const controllerWork = ({
+export const listControllerWorkQueues = ({
   allocator: { deciding, configuring },
   writer,
 }: ActiveControllerMetrics): readonly WorkQueueMetrics[] => [
@@ -21,10 +21,10 @@ export const controllerWork = ({
 ]
 
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
-export function controllerClientMetrics(to: Exporter, active: ActiveControllerMetrics | undefined): void {
+export function exportControllerClientMetrics(to: Exporter, active: ActiveControllerMetrics | undefined): void {
   // As in MetalLB, each failed write counts as an update and as an error.
   const failedWrites = active?.writer.writing.results.error ?? 0
-  clientMetrics(to, {
+  exportClientMetrics(to, {
     updates: (active?.allocator.updates ?? 0) + failedWrites,
     updateErrors: (active?.allocator.updateErrors ?? 0) + failedWrites,
     loaded: active?.allocator.configuration.loaded ?? false,
@@ -33,7 +33,7 @@ export function controllerClientMetrics(to: Exporter, active: ActiveControllerMe
 }
 
 /** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
-export function controllerMetrics(
+export function exportControllerMetrics(
   to: Exporter,
   { pools, services, addresses, reconciles, retention, probes }: AllocatorMetrics,
 ): void {
@@ -109,7 +109,7 @@ export function controllerMetrics(
 }
 
 /** Exports `troupe_leader`, and client-go's gauge if leader election is on. */
-export function leaderMetrics(to: Exporter, { role, lease }: Pick<Leadership, "role" | "lease">): void {
+export function exportLeaderMetrics(to: Exporter, { role, lease }: Pick<Leadership, "role" | "lease">): void {
   const leads = Number(role() === "leader")
   to.gauge("troupe_leader", "1 if this controller assigns addresses, 0 if it stands by", [], [[[], leads]])
   const name = lease()

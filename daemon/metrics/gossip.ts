@@ -2,7 +2,7 @@ import type { GossipCounters } from "../../cluster/messages.ts"
 import type { Exporter } from "./exporter.ts"
 
 /** Exports the gossip metrics, unless `counters` is undefined. */
-export function gossipMetrics(to: Exporter, counters: GossipCounters | undefined): void {
+export function exportGossipMetrics(to: Exporter, counters: GossipCounters | undefined): void {
   if (counters === undefined) return
   to.counter(
     "troupe_gossip_refused_total",

@@ -1,9 +1,9 @@
 import type { BgpReport, SessionReport } from "../../actors/session/messages.ts"
-import { rejections } from "../../protocols/bgp/rib-in.ts"
+import { importRejections } from "../../protocols/bgp/rib-in.ts"
 import type { Exporter, Samples } from "./exporter.ts"
 
 /** Exports the metrics of imported routes and BGP listeners. */
-export function importMetrics(
+export function exportRouteImportMetrics(
   to: Exporter,
   sessions: readonly SessionReport[],
   { listeners = [], kernel }: Pick<BgpReport, "listeners" | "kernel">,
@@ -22,7 +22,7 @@ export function importMetrics(
     "Routes from the peer that were rejected, by reason",
     ["peer", "vrf", "reason"],
     importing.flatMap(({ labels, imported }) =>
-      rejections.map((reason) => [[...labels, reason], imported.rejected[reason]] as const),
+      importRejections.map((reason) => [[...labels, reason], imported.rejected[reason]] as const),
     ),
   )
   const labels = ["address", "port", "vrf"]

@@ -2,15 +2,15 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import type { EventCounts } from "../../kubernetes/client/events.ts"
 import type { System } from "../../supervision/system.ts"
 import type { Exporter, Samples } from "./exporter.ts"
-import { requestMetrics } from "./request.ts"
+import { exportRequestMetrics } from "./request.ts"
 
 /** Returns the metrics that `fill` exports, in Prometheus' text format. The first call loads prom-client. */
 export async function scrape(fill: (to: Exporter) => Promise<void> | void): Promise<string> {
-  return (await import("./prometheus-text.ts")).metricsText(fill)
+  return (await import("./prometheus-text.ts")).renderMetricsText(fill)
 }
 
 /** Exports the Kubernetes Events by outcome. */
-export function eventMetrics(to: Exporter, counts: EventCounts): void {
+export function exportEventMetrics(to: Exporter, counts: EventCounts): void {
   to.counter(
     "troupe_events_total",
     "Kubernetes Events by outcome: written, suppressed (rate limit), gathered (aggregated) or lost",
@@ -20,7 +20,7 @@ export function eventMetrics(to: Exporter, counts: EventCounts): void {
 }
 
 /** Exports MetalLB's four `metallb_k8s_client_*` metrics. */
-export function clientMetrics(
+export function exportClientMetrics(
   to: Exporter,
   client: {
     readonly updates: number
@@ -57,7 +57,7 @@ export function clientMetrics(
 }
 
 /** Exports the actor and API request metrics of both daemons. */
-export function commonMetrics(to: Exporter, system: System, cluster: Pick<Cluster, "server" | "counters">): void {
+export function exportCommonMetrics(to: Exporter, system: System, cluster: Pick<Cluster, "server" | "counters">): void {
   const { actors, messages, restarts } = system.counters()
   const plain = (value: number): Samples => [[[], value]]
   to.gauge("troupe_actors", "Running actors in all threads of this process", [], plain(actors))
@@ -70,5 +70,5 @@ export function commonMetrics(to: Exporter, system: System, cluster: Pick<Cluste
     ["reason"],
     letters.map(([reason, count]) => [[reason], count]),
   )
-  requestMetrics(to, new URL(cluster.server).host, cluster.counters())
+  exportRequestMetrics(to, new URL(cluster.server).host, cluster.counters())
 }

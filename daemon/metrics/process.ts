@@ -43,13 +43,13 @@ function watchEventLoop(registry: prom.Registry): void {
 }
 
 /** Returns the `process_*` and `nodejs_*` metrics. Sampling starts at the first call, which saves 5 MB without scrapes. */
-export function processMetrics(): Promise<string> {
+export function exportProcessMetrics(): Promise<string> {
   watched ??= watchProcess()
   return watched.metrics()
 }
 
 /** Exports the `process_*` metrics that Go's client has and prom-client lacks. */
-export function kernelMetrics(to: Exporter): void {
+export function exportKernelMetrics(to: Exporter): void {
   const [names = "", values = ""] = read("net/netstat").match(/^IpExt: .*$/gm) ?? []
   const octets = (name: string) => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0)
   const received = "process_network_receive_bytes_total"

@@ -1,10 +1,10 @@
 import prom from "prom-client"
 import type { Histogram } from "../../common/work-meter.ts"
 import type { Exporter } from "./exporter.ts"
-import { kernelMetrics, processMetrics } from "./process.ts"
+import { exportKernelMetrics, exportProcessMetrics } from "./process.ts"
 
 /** Renders the metrics from `fill` and those of the process in Prometheus' text format. */
-export async function metricsText(fill: (to: Exporter) => Promise<void> | void): Promise<string> {
+export async function renderMetricsText(fill: (to: Exporter) => Promise<void> | void): Promise<string> {
   const registry = new prom.Registry()
   const labelled = (names: readonly string[], values: readonly string[]) =>
     Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
@@ -23,8 +23,8 @@ export async function metricsText(fill: (to: Exporter) => Promise<void> | void):
     },
   }
   await fill(to)
-  kernelMetrics(to)
-  return `${await registry.metrics()}${await processMetrics()}`
+  exportKernelMetrics(to)
+  return `${await registry.metrics()}${await exportProcessMetrics()}`
 }
 
 /** A histogram with precomputed buckets. prom-client's own can only observe single values. */

@@ -1,11 +1,11 @@
 import type { Histogram } from "../../common/work-meter.ts"
 import type { RequestCounter } from "../../kubernetes/client/counters.ts"
-import { methods } from "../../kubernetes/client/verbs.ts"
+import { httpMethodsByVerb } from "../../kubernetes/client/verbs.ts"
 import type { Exporter } from "./exporter.ts"
 
 /** Exports API request metrics under client-go's names, and ours by resource. */
-export function requestMetrics(to: Exporter, host: string, requests: readonly RequestCounter[]): void {
-  const byOutcome = Map.groupBy(requests, ({ verb, code }) => `${methods[verb]} ${code}`)
+export function exportRequestMetrics(to: Exporter, host: string, requests: readonly RequestCounter[]): void {
+  const byOutcome = Map.groupBy(requests, ({ verb, code }) => `${httpMethodsByVerb[verb]} ${code}`)
   to.counter(
     "rest_client_requests_total",
     "Number of HTTP requests, partitioned by status code, method, and host.",
@@ -20,7 +20,7 @@ export function requestMetrics(to: Exporter, host: string, requests: readonly Re
     "rest_client_request_duration_seconds",
     "Request latency in seconds. Broken down by verb, and host.",
     ["verb", "host"],
-    [...Map.groupBy(requests, ({ verb }) => methods[verb])].flatMap(([method, same]) => {
+    [...Map.groupBy(requests, ({ verb }) => httpMethodsByVerb[verb])].flatMap(([method, same]) => {
       const [first, ...others] = same.map(({ seconds }) => seconds)
       return first === undefined ? [] : [[[method, host], others.reduce(mergeHistograms, first)] as const]
     }),

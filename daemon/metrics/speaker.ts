@@ -1,17 +1,17 @@
 import type { PoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
 import type { LivenessReport } from "../../actors/layer2/messages.ts"
-import { bfdMetrics } from "./bfd.ts"
-import { bgpMetrics } from "./bgp.ts"
+import { exportBfdMetrics } from "./bfd.ts"
+import { exportBgpMetrics } from "./bgp.ts"
 import type { Exporter, Samples } from "./exporter.ts"
-import { importMetrics } from "./import.ts"
-import { clientMetrics } from "./metrics.ts"
-import { witnessMetrics } from "./witness.ts"
+import { exportRouteImportMetrics } from "./import.ts"
+import { exportClientMetrics } from "./metrics.ts"
+import { exportWitnessMetrics } from "./witness.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
 
 /** Exports the speaker's metrics. Those of MetalLB keep their names and labels. */
-export function speakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
+export function exportSpeakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
   const { node, announced, layer2, sessions } = metrics
   const byIp = (counts: Readonly<Record<string, number>>): Samples =>
     Object.entries(counts).map(([ip, count]) => [[ip], count])
@@ -61,17 +61,17 @@ export function speakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
   const { liveness } = layer2
   if (liveness !== undefined) livenessMetrics(to, liveness, plain)
   if (metrics.policies !== undefined) policyMetrics(to, metrics.policies)
-  witnessMetrics(to, metrics.witness)
-  bgpMetrics(to, sessions)
-  importMetrics(to, sessions, metrics)
-  bfdMetrics(to, metrics.bfd)
+  exportWitnessMetrics(to, metrics.witness)
+  exportBgpMetrics(to, sessions)
+  exportRouteImportMetrics(to, sessions, metrics)
+  exportBfdMetrics(to, metrics.bfd)
   to.counter(
     "troupe_bfd_packets_dropped_total",
     "Dropped BFD packets, by reason",
     ["reason"],
     Object.entries(metrics.bfdDropped ?? {}).map(([reason, count = 0]) => [[reason], count]),
   )
-  clientMetrics(to, {
+  exportClientMetrics(to, {
     updates: metrics.updates,
     updateErrors: metrics.updateErrors,
     loaded: metrics.configurationLoaded,
@@ -80,7 +80,7 @@ export function speakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
 }
 
 /** Returns the work queues under the names of MetalLB's controllers. */
-export function speakerWork({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
+export function listSpeakerWorkQueues({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
   return [
     ...(deciding ? [{ name: "service", counts: deciding, workers: 1 }] : []),
     ...(configuring ? [{ name: "bgppeer", counts: configuring, workers: 1, unqueued: true }] : []),

@@ -2,7 +2,7 @@ import type { WitnessStatus } from "../../actors/announcer/messages.ts"
 import type { Exporter } from "./exporter.ts"
 
 /** Exports the witness metrics, if a witness is configured. */
-export function witnessMetrics(to: Exporter, witness: WitnessStatus | undefined): void {
+export function exportWitnessMetrics(to: Exporter, witness: WitnessStatus | undefined): void {
   if (witness === undefined) return
   const { up, claims, unclaimed, conflicts, left, counts } = witness
   const gauge = (name: string, help: string, value: number) =>

@@ -12,14 +12,14 @@ export interface WorkQueueMetrics {
   readonly unqueued?: boolean
 }
 
-export const workOf = (name: string, { work, workers }: ReconcilerCounts): WorkQueueMetrics => ({
+export const toWorkQueueMetrics = (name: string, { work, workers }: ReconcilerCounts): WorkQueueMetrics => ({
   name,
   counts: work,
   workers,
 })
 
 /** Exports the work queue and reconcile metrics of client-go and controller-runtime. */
-export function workMetrics(to: Exporter, all: readonly WorkQueueMetrics[]): void {
+export function exportWorkQueueMetrics(to: Exporter, all: readonly WorkQueueMetrics[]): void {
   const queues = all.filter(({ unqueued }) => unqueued !== true)
   const labels = ["name", "controller"]
   const each = (value: (counts: WorkCounts) => number): Samples =>

@@ -9,7 +9,7 @@ export const start = (args: readonly string[]): Promise<never> =>
       description: "assigns addresses to Services of type LoadBalancer",
       flags: controllerFlags,
       healthHost: "0.0.0.0",
-      run: async (context) => (await import("../controller.ts")).controllerMain(context),
+      run: async (context) => (await import("../controller.ts")).runController(context),
     },
     args,
   )

@@ -10,7 +10,7 @@ export const start = (args: readonly string[]): Promise<never> =>
       flags: speakerFlags,
       // The speaker uses the host network, so other addresses would expose the port.
       healthHost: "127.0.0.1",
-      run: async (context) => (await import("../speaker.ts")).speakerMain(context),
+      run: async (context) => (await import("../speaker.ts")).runSpeaker(context),
     },
     args,
   )

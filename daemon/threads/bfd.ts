@@ -1,15 +1,15 @@
 import { bfdActor } from "../../actors/bfd/bfd.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
-import { packetPort } from "../../io/packet-port.ts"
+import { createPacketPort } from "../../io/packet-port.ts"
 import { createRawLoop } from "../../io/raw-loop.ts"
-import { datagramPort } from "../../io/udp-socket.ts"
-import { realEnvironment } from "../../supervision/real-environment.ts"
+import { createDatagramPort } from "../../io/udp-socket.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
-import { realTimeOf, type RealTimeThread } from "./real-time.ts"
-import { threadLog } from "./thread.ts"
+import { createRealTimeSwitch, type RealTimeThread } from "./real-time.ts"
+import { createThreadLog } from "./thread.ts"
 
 export interface BfdThreadConfig extends RealTimeThread {
-  /** From `descriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
+  /** From `createDescriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
   readonly descriptors: SharedArrayBuffer
 }
 
@@ -17,13 +17,13 @@ serveThread(bfdActor, {
   environment(config: BfdThreadConfig) {
     usePermittedCapabilities()
     const loop = createRawLoop(config.descriptors)
-    return realEnvironment({
+    return createRealEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,
-      packets: packetPort(loop),
-      datagrams: datagramPort(loop),
-      realTime: realTimeOf(config, loop),
+      packets: createPacketPort(loop),
+      datagrams: createDatagramPort(loop),
+      realTime: createRealTimeSwitch(config, loop),
     })
   },
-  log: (_, config: BfdThreadConfig) => threadLog(config),
+  log: (_, config: BfdThreadConfig) => createThreadLog(config),
 })

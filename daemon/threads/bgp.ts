@@ -1,15 +1,15 @@
-import { importProtocol } from "../../actors/session/kernel-plan.ts"
+import { importRouteProtocolId } from "../../actors/session/kernel-plan.ts"
 import { type BgpConfig, bgpActor } from "../../actors/session/bgp.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
-import { routingPort } from "../../io/routing.ts"
+import { createRoutingPort } from "../../io/routing.ts"
 import { sendToAllNodes } from "../../io/link-messages.ts"
 import { tcpWithOptions } from "../../io/tcp-socket.ts"
 import { connectTcpOver, listenTcpOver } from "../../supervision/real-tcp.ts"
-import { realEnvironment } from "../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
-import { type ThreadCommon, threadLog } from "./thread.ts"
+import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
-export type BgpThreadConfig = BgpConfig & ThreadCommon
+export type BgpThreadConfig = BgpConfig & CommonThreadConfig
 
 const { prepare, prepareListener, ...abilities } = tcpWithOptions
 const network = {
@@ -22,7 +22,7 @@ const network = {
 serveThread(bgpActor, {
   environment() {
     usePermittedCapabilities()
-    return realEnvironment({ network, routing: routingPort(importProtocol) })
+    return createRealEnvironment({ network, routing: createRoutingPort(importRouteProtocolId) })
   },
-  log: (_, config: BgpThreadConfig) => threadLog(config),
+  log: (_, config: BgpThreadConfig) => createThreadLog(config),
 })

@@ -1,21 +1,21 @@
-import { type FramesConfig, framesActor } from "../../actors/capture/capture.ts"
+import { type FrameCaptureConfig, frameCaptureActor } from "../../actors/capture/capture.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
-import { packetPort } from "../../io/packet-port.ts"
+import { createPacketPort } from "../../io/packet-port.ts"
 import { createRawLoop } from "../../io/raw-loop.ts"
-import { realEnvironment } from "../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
-import { type ThreadCommon, threadLog } from "./thread.ts"
+import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
-export interface CaptureThreadConfig extends FramesConfig, ThreadCommon {
-  /** From `descriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
+export interface CaptureThreadConfig extends FrameCaptureConfig, CommonThreadConfig {
+  /** From `createDescriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
   readonly descriptors: SharedArrayBuffer
 }
 
-serveThread(framesActor, {
+serveThread(frameCaptureActor, {
   environment(config: CaptureThreadConfig) {
     usePermittedCapabilities()
     const loop = createRawLoop(config.descriptors)
-    return realEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: packetPort(loop) })
+    return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: createPacketPort(loop) })
   },
-  log: (_, config: CaptureThreadConfig) => threadLog(config),
+  log: (_, config: CaptureThreadConfig) => createThreadLog(config),
 })

@@ -1,12 +1,12 @@
 import { gossipActor } from "../../cluster/gossip.ts"
 import type { GossipConfig } from "../../cluster/gossip-config.ts"
-import { realEnvironment } from "../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
-import { type ThreadCommon, threadLog } from "./thread.ts"
+import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
-export type GossipThreadConfig = GossipConfig & ThreadCommon
+export type GossipThreadConfig = GossipConfig & CommonThreadConfig
 
 serveThread(gossipActor, {
-  environment: () => realEnvironment(),
-  log: (_, config: GossipThreadConfig) => threadLog(config),
+  environment: () => createRealEnvironment(),
+  log: (_, config: GossipThreadConfig) => createThreadLog(config),
 })

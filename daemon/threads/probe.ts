@@ -1,14 +1,14 @@
 import { type ObserverConfig, observerActor } from "../../actors/probe/observer.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { hostPort } from "../../io/host.ts"
-import { packetPort } from "../../io/packet-port.ts"
+import { createPacketPort } from "../../io/packet-port.ts"
 import { createRawLoop } from "../../io/raw-loop.ts"
-import { realEnvironment } from "../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
-import { type ThreadCommon, threadLog } from "./thread.ts"
+import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
-export interface ProbeThreadConfig extends ObserverConfig, ThreadCommon {
-  /** From `descriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
+export interface ProbeThreadConfig extends ObserverConfig, CommonThreadConfig {
+  /** From `createDescriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
   readonly descriptors: SharedArrayBuffer
 }
 
@@ -16,12 +16,12 @@ serveThread(observerActor, {
   environment(config: ProbeThreadConfig) {
     usePermittedCapabilities()
     const loop = createRawLoop(config.descriptors)
-    return realEnvironment({
+    return createRealEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,
-      packets: packetPort(loop),
+      packets: createPacketPort(loop),
       host: hostPort,
     })
   },
-  log: (_, config: ProbeThreadConfig) => threadLog(config),
+  log: (_, config: ProbeThreadConfig) => createThreadLog(config),
 })

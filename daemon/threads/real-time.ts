@@ -1,19 +1,19 @@
 import { ThreadPriority } from "../../io/priority.ts"
 import type { RawLoop } from "../../io/raw-loop.ts"
-import { type ThreadCommon, threadLog } from "./thread.ts"
+import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
-export interface RealTimeThread extends ThreadCommon {
-  /** Optional shared counter of lost real-time priority, from `stepDownCounter`. */
+export interface RealTimeThread extends CommonThreadConfig {
+  /** Optional shared counter of lost real-time priority, from `createStepDownCounter`. */
   readonly stepDowns?: SharedArrayBuffer
 }
 
-export const stepDownCounter = (): SharedArrayBuffer => new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
-export const stepDownsOf = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
+export const createStepDownCounter = (): SharedArrayBuffer => new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
+export const readStepDowns = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
 
 /** Returns the environment's `realTime` switch. Without CAP_SYS_NICE the thread keeps its normal priority. */
-export function realTimeOf(config: RealTimeThread, { timers }: RawLoop): (wanted: boolean) => void {
-  const log = threadLog(config)
+export function createRealTimeSwitch(config: RealTimeThread, { timers }: RawLoop): (wanted: boolean) => void {
+  const log = createThreadLog(config)
   const priority = new ThreadPriority(timers, ({ realTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }
     if (realTime) return log.info("this thread has real-time priority again", fields)

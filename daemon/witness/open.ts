@@ -6,7 +6,7 @@ import { UserError } from "../../common/user-error.ts"
 import type { FlagValues } from "../flags/parse.ts"
 import { parseWitness } from "./address.ts"
 
-export const passwordVariable = "TROUPE_WITNESS_PASSWORD"
+export const witnessPasswordVariable = "TROUPE_WITNESS_PASSWORD"
 
 /**
  * Returns the configured witness, or undefined if there is none. It connects on first use.
@@ -29,12 +29,12 @@ export function openWitness(
   const open = async () => {
     // A trailing newline is not part of the password.
     const password =
-      contentOf(flags, "witness-password-file")?.replace(/\r?\n$/, "") ?? (env[passwordVariable] || undefined)
+      contentOf(flags, "witness-password-file")?.replace(/\r?\n$/, "") ?? (env[witnessPasswordVariable] || undefined)
     const ca = contentOf(flags, "witness-ca-file")
     const whole = parseWitness(text, omitUndefined({ prefix, password, ca }))
     if (!whole.ok) throw new Error(whole.error)
-    const { redisStore } = await import("./redis-store.ts")
-    return redisStore(whole.value)
+    const { openRedisStore } = await import("./redis-store.ts")
+    return openRedisStore(whole.value)
   }
   return { store: openLazily(address.value.displayUrl, open), onSplit }
 }

@@ -20,7 +20,7 @@ const reconnectMs = { first: 200, max: 10_000 }
  * Creates a witness store on Redis, and loads ioredis on demand. Exchanges fail at once while disconnected, because the
  * actor retries.
  */
-export async function redisStore({ displayUrl, prefix, ...connection }: WitnessAddress): Promise<WitnessStore> {
+export async function openRedisStore({ displayUrl, prefix, ...connection }: WitnessAddress): Promise<WitnessStore> {
   const { Redis } = await import("ioredis")
   const options = {
     ...connection,

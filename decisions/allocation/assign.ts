@@ -1,26 +1,26 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type Family, type Ip, familyOf } from "../../protocols/ip.ts"
+import { type Family, type Ip, getIpFamily } from "../../protocols/ip.ts"
 import { type AddressCandidate, compareCandidates } from "./address-candidate.ts"
 import type { AllocationRequest, PoolResponse } from "./allocation-table.ts"
 import { checkPoolAccess } from "./compatibility.ts"
 import type { DecisionContext } from "./outcome.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
-import { canUseTwoPools, currentAddresses } from "./request.ts"
+import { canUseTwoPools, parseCurrentAddresses } from "./request.ts"
 
 /** A decision in progress. It yields each request to a pool and resumes with the response. */
 export type AllocationSteps<T> = Generator<AllocationRequest, T, PoolResponse>
 
 /** Addresses that a Service was granted. `pool` is the pool's name, or two names separated by a comma. */
-export interface Grant {
+export interface AddressGrant {
   readonly addresses: readonly Ip[]
   readonly pool: string
 }
 
 /** The granted addresses, or the reason for the refusal. */
-export type GrantResult = Result<Grant, AllocationRefusal>
+export type GrantResult = Result<AddressGrant, AllocationRefusal>
 
 /** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
 export function findPools(
@@ -66,7 +66,7 @@ export function* assignAddresses(
 }
 
 /** Returns the reserved addresses that an exhausted pool offers instead of free ones, as a list of zero or one offers. */
-export const fallbacksOf = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
+export const listFallbackCandidates = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /** Assigns the best offer of reserved addresses in addition to `keep`, ranking each by its worst. Undefined without offers. */
@@ -93,7 +93,7 @@ export function* assignFallback(
  * Assigns one address of each family from the named pools, in addition to `keep`. Uses a reserved address only if
  * these pools have no free one.
  */
-export function* takeFrom(
+export function* assignFromPool(
   context: DecisionContext,
   names: readonly string[],
   families: readonly Family[],
@@ -104,7 +104,7 @@ export function* takeFrom(
   if (only !== undefined && names.length === 1) {
     const response = yield { kind: "take", pool: only, terms, families, keep }
     if (response.ok) return ok({ addresses: response.value, pool: only })
-    return (yield* assignFallback(context, fallbacksOf(response.error), keep)) ?? response
+    return (yield* assignFallback(context, listFallbackCandidates(response.error), keep)) ?? response
   }
   const offer: AddressCandidate[] = []
   for (const family of families) {
@@ -112,14 +112,16 @@ export function* takeFrom(
     for (const pool of names) {
       const response = yield { kind: "take", pool, terms, families: [family], keep: [], dryRun: true }
       candidates.push(
-        ...(response.ok ? response.value.map((address) => ({ address })) : fallbacksOf(response.error).flat()),
+        ...(response.ok
+          ? response.value.map((address) => ({ address }))
+          : listFallbackCandidates(response.error).flat()),
       )
       if (response.ok) break
     }
     offer.push(...candidates.sort((a, b) => compareCandidates(terms.key, a, b)).slice(0, 1))
   }
   const granted = yield* assignFallback(context, offer.length === families.length ? [offer] : [], keep)
-  const free = offer.map(({ address }) => familyOf(address))
+  const free = offer.map(({ address }) => getIpFamily(address))
   return granted ?? err({ kind: "pool-exhausted", pool: names.join(","), wanted: families, free })
 }
 
@@ -138,7 +140,7 @@ export function* withNewAddressChecks<T>(
       const { excluded, probeBeforeAssign = false } = pools.get(request.pool) ?? {}
       if (excluded !== undefined || probeBeforeAssign) {
         const requireProbe = probeBeforeAssign && hints.probing === "required"
-        request = { ...request, checkNew: { except: currentAddresses(service), requireProbe } }
+        request = { ...request, checkNew: { except: parseCurrentAddresses(service), requireProbe } }
       }
     }
     const response = yield request

@@ -1,5 +1,5 @@
 import type { Pool } from "../../config/snapshot.ts"
-import { boundsOf } from "../../protocols/ip-range.ts"
+import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { Family } from "../../protocols/ip.ts"
 
 const int64Max = (1n << 63n) - 1n
@@ -12,19 +12,19 @@ export interface AddressRange {
 }
 
 /** Returns true for an IPv4 address that ends in .0 or .255, which `avoidBuggyIPs` skips. */
-export const isBuggy = (number: bigint, family: Family): boolean => {
+export const isBuggyAddress = (number: bigint, family: Family): boolean => {
   const octet = number & 0xffn
   return family === "ipv4" && (octet === 0n || octet === 255n)
 }
 
 /** Returns the pool's blocks without its excluded addresses, in declaration order. */
-export function assignableRanges({
+export function listAssignableRanges({
   blocks,
   excluded = [],
 }: Pick<Pool, "blocks" | "excluded">): readonly AddressRange[] {
-  let ranges: AddressRange[] = blocks.map((block) => ({ family: block.family, ...boundsOf(block) }))
+  let ranges: AddressRange[] = blocks.map((block) => ({ family: block.family, ...getPrefixBounds(block) }))
   for (const prefix of excluded) {
-    const gap = boundsOf(prefix)
+    const gap = getPrefixBounds(prefix)
     ranges = ranges.flatMap((range) => {
       if (range.family !== prefix.family || gap.last < range.first || gap.first > range.last) return range
       const [below, above] = [
@@ -38,9 +38,9 @@ export function assignableRanges({
 }
 
 /** Counts the assignable addresses by family. The count is capped at the int64 maximum, as in IPAddressPool's status. */
-export function capacityOf(pool: Pick<Pool, "blocks" | "excluded" | "avoidBuggyIPs">): Record<Family, bigint> {
+export function countPoolCapacity(pool: Pick<Pool, "blocks" | "excluded" | "avoidBuggyIPs">): Record<Family, bigint> {
   const sum = { ipv4: 0n, ipv6: 0n }
-  for (const { family, first, last } of assignableRanges(pool)) {
+  for (const { family, first, last } of listAssignableRanges(pool)) {
     sum[family] += last - first + 1n
     if (pool.avoidBuggyIPs && family === "ipv4") sum.ipv4 -= countBuggyBelow(last + 1n) - countBuggyBelow(first)
   }

@@ -1,26 +1,26 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type Family, familyOf, type Ip } from "../../protocols/ip.ts"
+import { type Family, getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
 import {
   type AllocationSteps,
   assignAddresses,
   assignFallback,
-  fallbacksOf,
+  listFallbackCandidates,
   findPools,
-  type Grant,
+  type AddressGrant,
   type GrantResult,
-  takeFrom,
+  assignFromPool,
 } from "./assign.ts"
 import { checkPoolAccess, isAutoAssignable, rankPools } from "./compatibility.ts"
-import { firstOfEachFamily, otherFamily, stackFamilyOf } from "./families.ts"
+import { pickFirstPerFamily, getOtherFamily, getStackFamily } from "./families.ts"
 import type { DecisionContext } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
 import type { AssignmentMethod, AllocationRefusal, StackFamily } from "./reasons.ts"
-import { requestedAddresses, requestedPool, requestedPools, currentAddresses } from "./request.ts"
+import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
 
-type Choice = Result<Grant & { readonly method: AssignmentMethod }, AllocationRefusal>
+type Choice = Result<AddressGrant & { readonly method: AssignmentMethod }, AllocationRefusal>
 /** The combinations of families that a Service accepts, best first. */
 type FamilyOptions = readonly (readonly Family[])[]
 
@@ -33,13 +33,13 @@ const chosenBy = (method: AssignmentMethod, result: GrantResult): Choice =>
  */
 export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choice> {
   const { service, pools } = context
-  const family = stackFamilyOf(service.clusterIPs)
+  const family = getStackFamily(service.clusterIPs)
   if (!family.ok) return family
-  const requested = requestedAddresses(service)
+  const requested = parseRequestedAddresses(service)
   if (!requested.ok) return requested
   if (requested.value.length > 0)
     return chosenBy("requested-addresses", yield* assignRequested(context, family.value, requested.value))
-  const names = requestedPools(service)
+  const names = getRequestedPools(service)
   for (const name of names) {
     const pool = pools.get(name)
     const refusal: AllocationRefusal | undefined = pool
@@ -60,12 +60,12 @@ function* assignRequested(
   addresses: readonly Ip[],
 ): AllocationSteps<GrantResult> {
   const { service, pools } = context
-  const requestedFamily = stackFamilyOf(addresses)
+  const requestedFamily = getStackFamily(addresses)
   if (!requestedFamily.ok || requestedFamily.value !== family) return err({ kind: "request-family", addresses })
   const byPool = findPools(service, pools, addresses)
-  const names = requestedPools(service)
+  const names = getRequestedPools(service)
   if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
-    return err({ kind: "request-pool", addresses, pool: requestedPool(service) })
+    return err({ kind: "request-pool", addresses, pool: getRequestedPool(service) })
   return yield* assignAddresses(context, addresses)
 }
 
@@ -83,17 +83,17 @@ function* restore(
   context: DecisionContext,
   names: readonly string[],
   options: FamilyOptions,
-): AllocationSteps<Grant | undefined> {
+): AllocationSteps<AddressGrant | undefined> {
   const { service, pools, hints, reasons } = context
   const isEligible = (pool: Pool) => (names.length > 0 ? names.includes(pool.name) : isAutoAssignable(pool, service))
-  const usable = firstOfEachFamily(
+  const usable = pickFirstPerFamily(
     (hints.retained ?? []).filter((address) => {
-      if (!options[0]?.includes(familyOf(address))) return false
+      if (!options[0]?.includes(getIpFamily(address))) return false
       const pool = findPool(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
       // For a current address, an earlier reason already explains the loss.
-      if (!currentAddresses(service).includes(address))
+      if (!parseCurrentAddresses(service).includes(address))
         reasons.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
       return false
     }),
@@ -104,7 +104,7 @@ function* restore(
     const from = names.length > 0 ? names : [findPool(pools, [address])?.name ?? ""]
     const granted = options.some((families) => families.length === 1)
       ? yield* assignAddresses(context, [address])
-      : yield* takeFrom(context, from, [otherFamily(address)], [address])
+      : yield* assignFromPool(context, from, [getOtherFamily(address)], [address])
     if (granted.ok) return granted.value
     reasons.push({ kind: "not-restored", address, cause: granted.error })
   }
@@ -119,7 +119,7 @@ function* chooseFromPools(
   let firstRefusal: AllocationRefusal | undefined
   // In a requested pool, MetalLB tries IPv4 before IPv6 regardless of the primary family.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
-    const granted = yield* takeFrom(context, names, families)
+    const granted = yield* assignFromPool(context, names, families)
     if (granted.ok) return granted
     firstRefusal ??= granted.error
   }
@@ -150,7 +150,7 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
         if (response.ok)
           return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
         reasons.push({ kind: "pool-skipped", pool, reasons: response.error })
-        const [addresses] = fallbacksOf(response.error)
+        const [addresses] = listFallbackCandidates(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
         // Retention must not cost a PreferDualStack Service an IP family.

@@ -4,29 +4,29 @@ import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Family, parseIp } from "../../protocols/ip.ts"
 import { checkPoolAccess, isPinnedTo } from "./compatibility.ts"
-import { otherFamily } from "./families.ts"
+import { getOtherFamily } from "./families.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
-  describeRefusal,
+  describeAllocationRefusal,
   familyName,
   type AllocationRefusal,
-  methodText,
+  assignmentMethodText,
 } from "./reasons.ts"
-import { canAddFamily, requestedAddresses, requestedPools } from "./request.ts"
+import { canAddFamily, parseRequestedAddresses, getRequestedPools } from "./request.ts"
 
 /** The type of the Service condition that explains its assignment, or why it has none. */
-export const addressAssigned = `${apiGroup}/AddressAssigned`
+export const addressAssignedConditionType = `${apiGroup}/AddressAssigned`
 
 const messageLimit = 4096
 
 type Rule = "RequestedAddresses" | "RequestedPool" | "PinnedPool" | "AutomaticPool" | "KeptAddress"
 
 const ruleText: Readonly<Record<Rule, string>> = {
-  RequestedAddresses: methodText["requested-addresses"],
-  RequestedPool: methodText["requested-pool"],
-  PinnedPool: methodText.pinned,
-  AutomaticPool: methodText.automatic,
+  RequestedAddresses: assignmentMethodText["requested-addresses"],
+  RequestedPool: assignmentMethodText["requested-pool"],
+  PinnedPool: assignmentMethodText.pinned,
+  AutomaticPool: assignmentMethodText.automatic,
   KeptAddress: "kept from an earlier assignment",
 }
 
@@ -35,9 +35,9 @@ const ruleText: Readonly<Record<Rule, string>> = {
  * across restarts.
  */
 export function findAssignmentRule(service: ServiceFacts, pool: Pool): Rule {
-  const requested = requestedAddresses(service)
+  const requested = parseRequestedAddresses(service)
   if (requested.ok && requested.value.length > 0) return "RequestedAddresses"
-  if (requestedPools(service).includes(pool.name)) return "RequestedPool"
+  if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
   if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"
   if (isPinnedTo(pool, service)) return "PinnedPool"
   return pool.allocation === undefined ? "AutomaticPool" : "KeptAddress"
@@ -76,7 +76,7 @@ export function needsConditionWrite(
 ): boolean {
   // A probe ends within seconds, and its result is written anyway.
   if (wanted?.reason === refusalReason["probe-pending"]) return false
-  const present = conditions?.[addressAssigned]
+  const present = conditions?.[addressAssignedConditionType]
   if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForRelease)
   if (wanted === undefined) return true
   return (["status", "reason", "message"] as const).some((field) => present[field] !== wanted[field])
@@ -86,7 +86,7 @@ function buildAssigned(service: ServiceFacts, pool: Pool, names: string, ingress
   const rule = findAssignmentRule(service, pool)
   const [one] = ingress.flatMap((ip) => parseIp(ip) ?? [])
   const missing =
-    canAddFamily(service, ingress) && one !== undefined ? `; ${describeShortage(pool, otherFamily(one))}` : ""
+    canAddFamily(service, ingress) && one !== undefined ? `; ${describeShortage(pool, getOtherFamily(one))}` : ""
   return {
     status: "True",
     reason: rule,
@@ -153,7 +153,7 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
 }
 
 function describeWithHolder(refusal: AllocationRefusal): string {
-  const text = describeRefusal(refusal)
+  const text = describeAllocationRefusal(refusal)
   return refusal.kind === "port-in-use" ? `${text} by ${refusal.holder}` : text
 }
 
@@ -179,7 +179,7 @@ function describeSkippedPools(
       lacking.set(name, families)
       for (const family of cause.wanted)
         if (!cause.free.includes(family)) families.add(describeShortage(pools.get(name), family))
-    } else skipReasons.set(name, describeRefusal(cause))
+    } else skipReasons.set(name, describeAllocationRefusal(cause))
   }
   for (const [name, families] of lacking) skipReasons.set(name, [...families].sort().join(" and "))
   const poolsByReason = new Map<string, string[]>()

@@ -3,7 +3,7 @@ import { quote, quoteList } from "../../config/go-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
-import { otherFamily } from "./families.ts"
+import { getOtherFamily } from "./families.ts"
 import { keepAddresses } from "./keep.ts"
 import {
   type AllocationVerdict,
@@ -16,9 +16,9 @@ import {
   addKnownUses,
 } from "./outcome.ts"
 import type { Assignment } from "./pool-allocator.ts"
-import { type AllocationReason, describeRefusal, type AllocationRefusal } from "./reasons.ts"
-import { canAddFamily, requestedPools } from "./request.ts"
-import { type AllocationSteps, type Grant, takeFrom, withNewAddressChecks } from "./assign.ts"
+import { type AllocationReason, describeAllocationRefusal, type AllocationRefusal } from "./reasons.ts"
+import { canAddFamily, getRequestedPools } from "./request.ts"
+import { type AllocationSteps, type AddressGrant, assignFromPool, withNewAddressChecks } from "./assign.ts"
 import type { AllocationHints } from "./reservations.ts"
 import { findPool } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -84,7 +84,7 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
   const chosen = yield* withNewAddressChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
-    const text = `Failed to allocate IP for ${quote(service.key)}: ${describeRefusal(chosen.error)}`
+    const text = `Failed to allocate IP for ${quote(service.key)}: ${describeAllocationRefusal(chosen.error)}`
     if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
     return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
   }
@@ -99,13 +99,16 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
 }
 
 /** Adds an address of the other family, from the same pool or a requested one. */
-function* addFamily(context: DecisionContext, { addresses, pool }: Grant): AllocationSteps<AllocationResult> {
+function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant): AllocationSteps<AllocationResult> {
   const { service, pools, reasons } = context
-  const names = [...new Set([pool, ...requestedPools(service)])].filter((name) => pools.has(name))
-  const grown = yield* withNewAddressChecks(context, takeFrom(context, names, addresses.map(otherFamily), addresses))
+  const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
+  const grown = yield* withNewAddressChecks(
+    context,
+    assignFromPool(context, names, addresses.map(getOtherFamily), addresses),
+  )
   if (!grown.ok) {
     reasons.push({ kind: "family-not-added", refusal: grown.error })
-    const text = `cannot assign additional IP in PreferDualStack: ${describeRefusal(grown.error)}`
+    const text = `cannot assign additional IP in PreferDualStack: ${describeAllocationRefusal(grown.error)}`
     if (grown.error.kind !== "probe-pending") addNormalEvent(context, "AdditionalAssignFailed", text)
     return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: true }
   }
@@ -128,7 +131,7 @@ const isTransient = ({ kind }: AllocationRefusal): boolean =>
   ["sharing-conflict", "port-in-use", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
 
 /** Returns true if the Service released an address or port, or changed its sharing terms. */
-export function hasReleased(before: Assignment | undefined, after: Assignment | undefined): boolean {
+export function releasesAddress(before: Assignment | undefined, after: Assignment | undefined): boolean {
   if (before === undefined) return false
   if (after === undefined) return true
   const gone = (was: readonly string[], is: readonly string[]) => was.some((text) => !is.includes(text))

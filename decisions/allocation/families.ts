@@ -1,13 +1,13 @@
 import type { ServiceFacts } from "../../config/facts.ts"
-import { type Family, familyOf, type Ip, parseIp } from "../../protocols/ip.ts"
+import { type Family, getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { IpFamilyError, StackFamily } from "./reasons.ts"
 
 /** Returns the family of one address, or `dual` for an IPv4 and an IPv6 address. Any other list is an error. */
-export function stackFamilyOf(addresses: readonly string[]): Result<StackFamily, IpFamilyError> {
+export function getStackFamily(addresses: readonly string[]): Result<StackFamily, IpFamilyError> {
   const [a, b] = addresses
   if (a === undefined || addresses.length > 2) return err({ kind: "addresses-count", addresses })
-  const families = addresses.map((text) => parseIp(text)).map((ip) => ip && familyOf(ip))
+  const families = addresses.map((text) => parseIp(text)).map((ip) => ip && getIpFamily(ip))
   if (families.includes(undefined)) return err({ kind: "addresses-unreadable", addresses })
   const [first, second] = families
   if (first === undefined || first === second) return err({ kind: "addresses-same-family", addresses: [a, b ?? ""] })
@@ -15,7 +15,7 @@ export function stackFamilyOf(addresses: readonly string[]): Result<StackFamily,
 }
 
 /** Returns `ipv6` for an IPv4 address, and vice versa. */
-export const otherFamily = (ip: Ip): Family => (familyOf(ip) === "ipv4" ? "ipv6" : "ipv4")
+export const getOtherFamily = (ip: Ip): Family => (getIpFamily(ip) === "ipv4" ? "ipv6" : "ipv4")
 
 /** Compares two lists of distinct addresses, ignoring their order. */
 export const hasSameAddresses = (a: readonly string[], b: readonly string[]): boolean =>
@@ -25,5 +25,5 @@ export const hasSameAddresses = (a: readonly string[], b: readonly string[]): bo
 export const prefersDualStack = (service: ServiceFacts): boolean => service.ipFamilyPolicy === "PreferDualStack"
 
 /** Returns the first IPv4 and the first IPv6 address, in their original order. */
-export const firstOfEachFamily = (addresses: readonly Ip[]): readonly Ip[] =>
-  addresses.filter((ip, index) => addresses.findIndex((other) => familyOf(other) === familyOf(ip)) === index)
+export const pickFirstPerFamily = (addresses: readonly Ip[]): readonly Ip[] =>
+  addresses.filter((ip, index) => addresses.findIndex((other) => getIpFamily(other) === getIpFamily(ip)) === index)

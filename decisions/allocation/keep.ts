@@ -1,17 +1,17 @@
 import { quote, quoteList } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { type AllocationSteps, assignAddresses } from "./assign.ts"
-import { prefersDualStack, hasSameAddresses, stackFamilyOf } from "./families.ts"
+import { prefersDualStack, hasSameAddresses, getStackFamily } from "./families.ts"
 import {
   type AllocationResult,
   type DecisionContext,
   addNormalEvent,
-  statusAddresses,
+  getStatusAddresses,
   addWarningEvent,
   addKnownUses,
 } from "./outcome.ts"
-import { describeRefusal, type IpFamilyError, type StackFamily } from "./reasons.ts"
-import { requestsOneOf, canAddFamily, requestedAddresses, requestedPool, requestedPools } from "./request.ts"
+import { describeAllocationRefusal, type IpFamilyError, type StackFamily } from "./reasons.ts"
+import { requestsOneOf, canAddFamily, parseRequestedAddresses, getRequestedPool, getRequestedPools } from "./request.ts"
 
 export type KeepResult =
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
@@ -22,9 +22,9 @@ export type KeepResult =
 /** Decides whether the Service keeps the addresses in its status. */
 export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepResult> {
   const { service, reasons } = context
-  const present = statusAddresses(service)
+  const present = getStatusAddresses(service)
   if (present.length === 0) return { kind: "needs" }
-  const wanted = stackFamilyOf(service.clusterIPs)
+  const wanted = getStackFamily(service.clusterIPs)
   const current = matchFamilies(context, present, wanted.ok ? wanted.value : undefined)
   if (!wanted.ok) {
     addUnknownFamily(context, wanted.error)
@@ -33,10 +33,12 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepRe
   if (current === undefined) return { kind: "needs" }
 
   const pool = yield* readopt(context, current)
-  const requested = requestedAddresses(service)
-  const wantedPool = requestedPool(service)
+  const requested = parseRequestedAddresses(service)
+  const wantedPool = getRequestedPool(service)
   const movesPool =
-    pool !== undefined && wantedPool !== "" && pool.split(",").some((name) => !requestedPools(service).includes(name))
+    pool !== undefined &&
+    wantedPool !== "" &&
+    pool.split(",").some((name) => !getRequestedPools(service).includes(name))
   if (movesPool) reasons.push({ kind: "other-pool-requested", pool: wantedPool, current: pool })
   const stays = pool !== undefined && !movesPool
   if (!requested.ok) {
@@ -44,7 +46,7 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepRe
     addWarningEvent(
       context,
       "LoadBalancerFailed",
-      `invalid requested loadbalancer IPs: ${describeRefusal(requested.error)}`,
+      `invalid requested loadbalancer IPs: ${describeAllocationRefusal(requested.error)}`,
     )
     if (stays) return settled({ state: "waiting", ingress: current, pool, isWaitingForRelease: false })
     yield { kind: "release", key: service.key }
@@ -73,7 +75,7 @@ function* readopt(context: DecisionContext, addresses: readonly Ip[]): Allocatio
   if (kept.ok) return kept.value.pool
   reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
   const text = `current IP for ${quote(service.key)} not allowed by config, will attempt for new IP assignment`
-  addNormalEvent(context, "ClearAssignment", `${text}: ${describeRefusal(kept.error)}`)
+  addNormalEvent(context, "ClearAssignment", `${text}: ${describeAllocationRefusal(kept.error)}`)
   return undefined
 }
 
@@ -86,10 +88,10 @@ function matchFamilies(
   wanted: StackFamily | undefined,
 ): readonly Ip[] | undefined {
   const { service, reasons } = context
-  const family = stackFamilyOf(present)
+  const family = getStackFamily(present)
   if (!family.ok) {
     reasons.push({ kind: "current-family-unknown", error: family.error })
-    const text = describeRefusal(family.error)
+    const text = describeAllocationRefusal(family.error)
     addWarningEvent(context, "nolbIPsIPFamily", `Failed to retrieve LBIPs IPFamily for ${quoteList(present)}: ${text}`)
   }
   if (wanted === undefined) return undefined
@@ -106,6 +108,6 @@ function addUnknownFamily(context: DecisionContext, error: IpFamilyError): void 
   addWarningEvent(
     context,
     "noclusterIPsIPFamily",
-    `Failed to retrieve ClusterIPs IPFamily for ${of}: ${describeRefusal(error)}`,
+    `Failed to retrieve ClusterIPs IPFamily for ${of}: ${describeAllocationRefusal(error)}`,
   )
 }

@@ -1,5 +1,5 @@
 import type { ConfigurationFacts, ServiceFacts } from "../../config/facts.ts"
-import { boundsOf } from "../../protocols/ip-range.ts"
+import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 
@@ -27,7 +27,7 @@ export function findConfigurationUses({ nodes, peers, pools }: ConfigurationFact
     const { family, length, text } = subnet
     if (length > (family === "ipv4" ? 24 : 64)) continue
     if (!nodes.some(({ internalIPs }) => internalIPs.some((ip) => prefixContains(subnet, ip)))) continue
-    const { first, last } = boundsOf(subnet)
+    const { first, last } = getPrefixBounds(subnet)
     uses.set(ipFromNumber(first, family), `the network address of ${text}, which contains nodes`)
     if (family === "ipv4")
       uses.set(ipFromNumber(last, family), `the broadcast address of ${text}, which contains nodes`)

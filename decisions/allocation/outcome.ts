@@ -5,11 +5,11 @@ import type { Verdict } from "../verdict.ts"
 import { needsConditionWrite, buildAddressCondition } from "./condition.ts"
 import type { SharingTerms } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
-import { deprecatedPrefix, poolAnnotation, sharingTermsOf } from "./request.ts"
+import { deprecatedAnnotationPrefix, poolAnnotation, getSharingTerms } from "./request.ts"
 import type { AllocationHints } from "./reservations.ts"
 
 /** The result of an allocation decision for one Service. */
-export interface ServiceOutcome extends AllocationResult {
+export interface AllocationOutcome extends AllocationResult {
   /** Annotations to set, or to remove if undefined. */
   readonly annotations: Readonly<Record<string, string | undefined>>
   /** The desired `AddressAssigned` condition. Undefined removes it. */
@@ -44,7 +44,7 @@ export interface EventDraft {
 }
 
 /** The outcome of an allocation decision with its reasons. */
-export type AllocationVerdict = Verdict<ServiceOutcome, AllocationReason>
+export type AllocationVerdict = Verdict<AllocationOutcome, AllocationReason>
 
 /** The inputs of one decision, and the reasons and Events collected so far. */
 export interface DecisionContext {
@@ -64,7 +64,7 @@ export const createDecisionContext = (
 ): DecisionContext => ({
   hints,
   service,
-  terms: sharingTermsOf(service),
+  terms: getSharingTerms(service),
   pools,
   reasons: [],
   events: [],
@@ -89,7 +89,7 @@ export function addKnownUses({ hints, reasons }: DecisionContext, addresses: rea
 }
 
 /** Returns the addresses in the status in canonical form. An invalid one becomes `<nil>`, as in MetalLB's messages. */
-export const statusAddresses = ({ ingress }: ServiceFacts): readonly string[] =>
+export const getStatusAddresses = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
 /** Builds the verdict. Compares only the addresses in the status, because the API server adds other fields. */
@@ -99,7 +99,7 @@ export function buildVerdict(
 ): AllocationVerdict {
   const { ingress, pool } = conclusion
   const isUntouched = pool === undefined && ingress.length > 0
-  const present = statusAddresses(service)
+  const present = getStatusAddresses(service)
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
   if (!isUntouched && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
@@ -130,7 +130,7 @@ function warningFor(reason: AllocationReason): readonly EventDraft[] {
 /** Warns about deprecated annotations. Does so only on a change, or every reconcile would repeat the warning. */
 const deprecations = ({ annotations }: ServiceFacts, hasChanged: boolean): readonly EventDraft[] =>
   Object.keys(hasChanged ? annotations : {})
-    .filter((key) => key.startsWith(deprecatedPrefix))
+    .filter((key) => key.startsWith(deprecatedAnnotationPrefix))
     .map((key) => ({
       type: "Warning",
       reason: "deprecatedAnnotation",

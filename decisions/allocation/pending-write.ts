@@ -1,12 +1,12 @@
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
-import { addressAssigned, needsConditionWrite } from "./condition.ts"
-import type { ServiceOutcome } from "./outcome.ts"
+import { addressAssignedConditionType, needsConditionWrite } from "./condition.ts"
+import type { AllocationOutcome } from "./outcome.ts"
 import { poolAnnotation } from "./request.ts"
 
 /** A status write that the watch does not show yet. Decisions treat the Service as if the write had been applied. */
 export interface PendingWrite {
   readonly uid: string
-  readonly desired: DesiredStatus
+  readonly desired: DesiredServiceStatus
   /** The API server has accepted the write. */
   readonly written: boolean
   /** Resource versions known to precede the write. */
@@ -16,7 +16,7 @@ export interface PendingWrite {
 }
 
 /** Returns the unvalidated addresses in the status, without hostname entries. */
-export const ingressOf = ({ ingress }: ServiceFacts): readonly string[] =>
+export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 const same = (a: readonly string[], b: readonly string[]) => a.length === b.length && a.every((ip, i) => ip === b[i])
@@ -28,7 +28,7 @@ const same = (a: readonly string[], b: readonly string[]) => a.length === b.leng
 export function isWritePending(pendingWrite: PendingWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false
   if (pendingWrite.basedOn.includes(facts.resourceVersion)) return true
-  return !pendingWrite.written && pendingWrite.baseIngresses.some((base) => same(ingressOf(facts), base))
+  return !pendingWrite.written && pendingWrite.baseIngresses.some((base) => same(getIngressIps(facts), base))
 }
 
 /** Returns the Service as it will be after the write. */
@@ -53,22 +53,22 @@ export const predatesWrite = (pendingWrite: PendingWrite | undefined, facts: Ser
 export function buildDesiredStatus(
   facts: ServiceFacts,
   effective: ServiceFacts,
-  outcome: ServiceOutcome,
+  outcome: AllocationOutcome,
   stale: boolean,
-): DesiredStatus | undefined {
+): DesiredServiceStatus | undefined {
   const decided = Object.hasOwn(outcome.annotations, poolAnnotation)
   const pool = decided ? outcome.annotations[poolAnnotation] : effective.annotations[poolAnnotation]
   const { ingress, condition, isWaitingForRelease } = outcome
   const unchanged =
     pool === facts.annotations[poolAnnotation] &&
-    same(ingressOf(facts), ingress) &&
+    same(getIngressIps(facts), ingress) &&
     !needsConditionWrite(facts, condition, isWaitingForRelease)
   if (unchanged && !stale) return undefined
-  return { ingress, annotations: { [poolAnnotation]: pool }, conditions: { [addressAssigned]: condition } }
+  return { ingress, annotations: { [poolAnnotation]: pool }, conditions: { [addressAssignedConditionType]: condition } }
 }
 
 /** The desired status and annotations of a Service. See `ServiceStatusWrite` for the fields. */
-export interface DesiredStatus {
+export interface DesiredServiceStatus {
   readonly ingress: readonly string[]
   readonly annotations: Readonly<Record<string, string | undefined>>
   readonly conditions: Readonly<Record<string, ServiceCondition | undefined>>

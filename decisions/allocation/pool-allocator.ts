@@ -1,9 +1,9 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type Family, familyOf, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
+import { type Family, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type AddressCandidate, compareCandidates, type PoolReservations } from "./address-candidate.ts"
-import { capacityOf, isBuggy, type AddressRange, assignableRanges } from "./capacity.ts"
+import { countPoolCapacity, isBuggyAddress, type AddressRange, listAssignableRanges } from "./capacity.ts"
 import { FreeSpace } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { StickyMap } from "./sticky-map.ts"
@@ -64,10 +64,10 @@ export class PoolAllocator {
 
   constructor(pool: Pool) {
     this.pool = pool
-    this.#available = capacityOf(pool)
-    this.#blocks = assignableRanges(pool).map((block) => {
+    this.#available = countPoolCapacity(pool)
+    this.#blocks = listAssignableRanges(pool).map((block) => {
       const { first, last } = block
-      const usable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggy(number, block.family))
+      const usable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggyAddress(number, block.family))
       return { family: block.family, first, last, space: new FreeSpace(first, last, usable) }
     })
   }
@@ -138,7 +138,7 @@ export class PoolAllocator {
     let best: AddressCandidate | undefined
     for (const candidate of this.#reservations.values()) {
       const { address, probe } = candidate
-      if (familyOf(address) !== family || probe?.kind === "conflict") continue
+      if (getIpFamily(address) !== family || probe?.kind === "conflict") continue
       const order =
         best && (compareCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
       if ((order ?? -1) < 0 && !this.#checkSharing(terms, address) && this.#blockOf(address, ipToNumber(address)))
@@ -195,8 +195,8 @@ export class PoolAllocator {
   #occupy(address: Ip): AddressUsers {
     const used: AddressUsers = { sharing: "", backend: "", sharers: [] }
     this.#used.set(address, used)
-    this.#assigned[familyOf(address)]++
-    if (this.#updateFreeSpace(address)) this.#available[familyOf(address)]--
+    this.#assigned[getIpFamily(address)]++
+    if (this.#updateFreeSpace(address)) this.#available[getIpFamily(address)]--
     return used
   }
 
@@ -207,8 +207,8 @@ export class PoolAllocator {
     if (used.sharers.length > 0) return
     this.#reindex(address, used, { sharing: "", backend: "" })
     this.#used.delete(address)
-    this.#assigned[familyOf(address)]--
-    if (this.#updateFreeSpace(address)) this.#available[familyOf(address)]++
+    this.#assigned[getIpFamily(address)]--
+    if (this.#updateFreeSpace(address)) this.#available[getIpFamily(address)]++
   }
 
   /** Indexes an address under the sharing terms of the Service that joined it last. */
@@ -249,7 +249,7 @@ export class PoolAllocator {
       if (block.family !== family) continue
       let lowest = block.space.lowest()
       for (const address of sharable ?? []) {
-        if (familyOf(address) !== family) continue
+        if (getIpFamily(address) !== family) continue
         const number = ipToNumber(address)
         if (number < block.first || number > block.last || (lowest !== undefined && number > lowest)) continue
         if (this.#checkSharing(terms, address) === undefined) lowest = number
@@ -261,14 +261,14 @@ export class PoolAllocator {
 
   #has(address: Ip): boolean {
     const number = ipToNumber(address)
-    if (this.pool.avoidBuggyIPs && isBuggy(number, familyOf(address))) return false
+    if (this.pool.avoidBuggyIPs && isBuggyAddress(number, getIpFamily(address))) return false
     return (
       this.#blockOf(address, number) !== undefined || this.pool.blocks.some((block) => prefixContains(block, address))
     )
   }
 
   #blockOf(address: Ip, number: bigint): Block | undefined {
-    const family = familyOf(address)
+    const family = getIpFamily(address)
     return this.#blocks.find((b) => b.family === family && b.first <= number && number <= b.last)
   }
 }

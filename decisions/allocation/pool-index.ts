@@ -1,7 +1,7 @@
 import type { Pool } from "../../config/snapshot.ts"
-import { boundsOf } from "../../protocols/ip-range.ts"
-import { type Family, familyOf, type Ip, ipToNumber } from "../../protocols/ip.ts"
-import { isBuggy } from "./capacity.ts"
+import { getPrefixBounds } from "../../protocols/ip-range.ts"
+import { type Family, getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
+import { isBuggyAddress } from "./capacity.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 
@@ -33,7 +33,7 @@ export function groupByPool(pools: Pools, addresses: readonly Ip[]): ReadonlyMap
 }
 
 function ownerOf(pools: Pools, address: Ip): Pool | undefined {
-  const family = familyOf(address)
+  const family = getIpFamily(address)
   const ranges = indexOf(pools)[family]
   const number = ipToNumber(address)
   let [low, high] = [0, ranges.length]
@@ -44,7 +44,7 @@ function ownerOf(pools: Pools, address: Ip): Pool | undefined {
   }
   const range = ranges[low - 1]
   if (range === undefined || number > range.last) return undefined
-  return range.pool.avoidBuggyIPs && isBuggy(number, family) ? undefined : range.pool
+  return range.pool.avoidBuggyIPs && isBuggyAddress(number, family) ? undefined : range.pool
 }
 
 function indexOf(pools: Pools): Readonly<Record<Family, readonly Range[]>> {
@@ -52,7 +52,7 @@ function indexOf(pools: Pools): Readonly<Record<Family, readonly Range[]>> {
   if (known !== undefined) return known
   const index: Record<Family, Range[]> = { ipv4: [], ipv6: [] }
   for (const pool of pools.values())
-    for (const block of pool.blocks) index[block.family].push({ ...boundsOf(block), pool })
+    for (const block of pool.blocks) index[block.family].push({ ...getPrefixBounds(block), pool })
   for (const ranges of Object.values(index)) ranges.sort((a, b) => (a.first < b.first ? -1 : 1))
   indexes.set(pools, index)
   return index

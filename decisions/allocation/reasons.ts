@@ -1,6 +1,6 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import { quote, quoteList } from "../../config/go-text.ts"
-import { selectorForKubectl } from "../../config/selector.ts"
+import { formatKubectlSelector } from "../../config/selector.ts"
 import type { PoolAllocation } from "../../config/snapshot.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
@@ -101,7 +101,7 @@ export type AssignmentMethod =
   | "added-family"
 
 /** Describes each assignment method, for conditions, `explain` and `plan`. */
-export const methodText: Readonly<Record<AssignmentMethod, string>> = {
+export const assignmentMethodText: Readonly<Record<AssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
   retained: "retained for this Service",
   "requested-pool": "the Service requests this pool",
@@ -114,7 +114,7 @@ export const methodText: Readonly<Record<AssignmentMethod, string>> = {
 export const familyName: Readonly<Record<StackFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
 /** Describes a refusal, with MetalLB's text where it has one. */
-export function describeRefusal(refusal: AllocationRefusal): string {
+export function describeAllocationRefusal(refusal: AllocationRefusal): string {
   switch (refusal.kind) {
     case "not-in-a-pool":
       return `${quoteList(refusal.addresses)} is not allowed in config`
@@ -166,7 +166,7 @@ const maxListed = 5
 /** Describes the Services that a pool admits. Long lists are truncated. */
 function describeAdmitted({ reasons, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
   const { namespaces, serviceSelectors } = allocation
-  const all = reasons === "namespace" ? [...namespaces].sort() : serviceSelectors.map(selectorForKubectl)
+  const all = reasons === "namespace" ? [...namespaces].sort() : serviceSelectors.map(formatKubectlSelector)
   const more = all.length > maxListed ? ` and ${all.length - maxListed} more` : ""
   const named = all.slice(0, maxListed).join(reasons === "namespace" ? ", " : " or ")
   return `Services ${reasons === "namespace" ? "in namespace" : "with the labels"} ${named}${more}`
@@ -194,13 +194,13 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "current-family-unknown":
     case "service-family-unknown":
     case "request-invalid":
-      return describeRefusal(reason.error)
+      return describeAllocationRefusal(reason.error)
     case "family-changed":
       return `cannot keep ${reason.current.join(", ")} because the Service's IP family is now ${familyName[reason.wanted]}`
     case "kept":
       return `keeps ${reason.addresses.join(", ")} (pool ${reason.pool})`
     case "not-kept":
-      return `cannot keep ${reason.addresses.join(", ")}: ${describeRefusal(reason.refusal)}`
+      return `cannot keep ${reason.addresses.join(", ")}: ${describeAllocationRefusal(reason.refusal)}`
     case "other-pool-requested":
       return `requests pool ${reason.pool}, but has an address from pool ${reason.current}`
     case "other-addresses-requested":
@@ -208,9 +208,9 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "pool-skipped":
       return reason.reasons === "auto-assign-off"
         ? `pool ${reason.pool} has autoAssign false`
-        : describeRefusal(reason.reasons)
+        : describeAllocationRefusal(reason.reasons)
     case "assigned":
-      return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${methodText[reason.method]})`
+      return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${assignmentMethodText[reason.method]})`
     case "not-restored":
       return `cannot restore the previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
     case "address-in-use":
@@ -222,9 +222,9 @@ export function describeAllocationReason(reason: AllocationReason): string {
         ? `${reason.address} was assigned without a probe because no speaker returned a result in time`
         : `${reason.address} would be probed first, and skipped if a host answers`
     case "family-not-added":
-      return `cannot assign additional IP in PreferDualStack: ${describeRefusal(reason.refusal)}`
+      return `cannot assign additional IP in PreferDualStack: ${describeAllocationRefusal(reason.refusal)}`
     case "not-assigned":
-      return describeRefusal(reason.refusal)
+      return describeAllocationRefusal(reason.refusal)
     default:
       return reason satisfies never
   }
@@ -232,7 +232,9 @@ export function describeAllocationReason(reason: AllocationReason): string {
 
 function describeRestoreFailure(cause: string | AllocationRefusal): string {
   if (typeof cause === "string") return `it is ${cause}`
-  return cause.kind === "sharing-conflict" ? `it is assigned to ${cause.others.join(", ")}` : describeRefusal(cause)
+  return cause.kind === "sharing-conflict"
+    ? `it is assigned to ${cause.others.join(", ")}`
+    : describeAllocationRefusal(cause)
 }
 
 /** Describes the reasons that the Service's condition does not show: retention, known uses and skipped probes. */

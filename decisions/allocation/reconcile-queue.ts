@@ -1,5 +1,5 @@
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { validRequestedAddresses } from "./request.ts"
+import { getValidRequestedAddresses } from "./request.ts"
 import type { RetentionTable } from "./retention-table.ts"
 
 /**
@@ -17,7 +17,7 @@ export class ReconcileQueue {
   add(service: ServiceFacts): void {
     const { key } = service
     const isRetained = this.#retention.records.get(key)?.releasedAtMs !== undefined
-    const keys = this.#classes[validRequestedAddresses(service).length > 0 ? 0 : isRetained ? 1 : 2]
+    const keys = this.#classes[getValidRequestedAddresses(service).length > 0 ? 0 : isRetained ? 1 : 2]
     if (!keys.has(key)) this.delete(key)
     keys.add(key)
   }

@@ -1,27 +1,27 @@
 import type { ServiceFacts } from "../../config/facts.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { prefersDualStack, stackFamilyOf } from "./families.ts"
+import { prefersDualStack, getStackFamily } from "./families.ts"
 import type { SharingTerms } from "./pool-allocator.ts"
 import type { AddressRequestError } from "./reasons.ts"
 
 /** The annotation in which the controller records the pool of a Service. */
 export const poolAnnotation = "metallb.io/ip-allocated-from-pool"
 /** MetalLB's former annotation prefix, which is still accepted. */
-export const deprecatedPrefix = "metallb.universe.tf"
+export const deprecatedAnnotationPrefix = "metallb.universe.tf"
 
 /**
  * Reads a MetalLB annotation. The current prefix takes precedence over the deprecated one, even with an empty value.
  */
 const annotation = ({ annotations }: ServiceFacts, name: string): string =>
-  annotations[`metallb.io/${name}`] ?? annotations[`${deprecatedPrefix}/${name}`] ?? ""
+  annotations[`metallb.io/${name}`] ?? annotations[`${deprecatedAnnotationPrefix}/${name}`] ?? ""
 
 /** Returns the value of `metallb.io/address-pool`, or an empty string. */
-export const requestedPool = (service: ServiceFacts): string => annotation(service, "address-pool")
+export const getRequestedPool = (service: ServiceFacts): string => annotation(service, "address-pool")
 
 /** Returns the names of the requested pools: none, one, or two if the annotation has the form `a,b`. */
-export function requestedPools(service: ServiceFacts): readonly string[] {
-  const text = requestedPool(service)
+export function getRequestedPools(service: ServiceFacts): readonly string[] {
+  const text = getRequestedPool(service)
   const names = text.split(",").map((name) => name.trim())
   if (names.length === 2) return [...new Set(names)]
   return text === "" ? [] : [text]
@@ -29,22 +29,22 @@ export function requestedPools(service: ServiceFacts): readonly string[] {
 
 /** Returns true if the Service requests two addresses or two pools, or was assigned addresses from two pools before. */
 export const canUseTwoPools = (service: ServiceFacts): boolean =>
-  validRequestedAddresses(service).length === 2 ||
-  requestedPools(service).length === 2 ||
+  getValidRequestedAddresses(service).length === 2 ||
+  getRequestedPools(service).length === 2 ||
   (service.annotations[poolAnnotation]?.includes(",") ?? false)
 
 /** Returns the valid addresses in `status.loadBalancer.ingress`. */
-export const currentAddresses = ({ ingress }: ServiceFacts): readonly Ip[] =>
+export const parseCurrentAddresses = ({ ingress }: ServiceFacts): readonly Ip[] =>
   ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
 
-/** Like `requestedAddresses`, but returns an empty list for an invalid request. */
-export function validRequestedAddresses(service: ServiceFacts): readonly Ip[] {
-  const requested = requestedAddresses(service)
+/** Like `parseRequestedAddresses`, but returns an empty list for an invalid request. */
+export function getValidRequestedAddresses(service: ServiceFacts): readonly Ip[] {
+  const requested = parseRequestedAddresses(service)
   return requested.ok ? requested.value : []
 }
 
 /** Parses `metallb.io/loadBalancerIPs` or `spec.loadBalancerIP`. The list is empty if neither is set. */
-export function requestedAddresses(service: ServiceFacts): Result<readonly Ip[], AddressRequestError> {
+export function parseRequestedAddresses(service: ServiceFacts): Result<readonly Ip[], AddressRequestError> {
   const text = annotation(service, "loadBalancerIPs")
   const inSpec = service.loadBalancerIP ?? ""
   if (text !== "" && inSpec !== "") return err({ kind: "requested-twice" })
@@ -59,7 +59,7 @@ export function requestedAddresses(service: ServiceFacts): Result<readonly Ip[],
     if (ip === undefined) return err({ kind: "annotation-unreadable", text })
     addresses.push(ip)
   }
-  const family = stackFamilyOf(addresses)
+  const family = getStackFamily(addresses)
   return family.ok ? ok(addresses) : family
 }
 
@@ -69,7 +69,7 @@ export function requestedAddresses(service: ServiceFacts): Result<readonly Ip[],
  */
 export function canAddFamily(service: ServiceFacts, addresses: readonly string[]): boolean {
   if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false
-  const requested = requestedAddresses(service)
+  const requested = parseRequestedAddresses(service)
   return requested.ok && requested.value.length === 0
 }
 
@@ -84,7 +84,7 @@ export const requestsOneOf = (service: ServiceFacts, requested: readonly Ip[], c
   requested.every((ip) => current.includes(ip))
 
 /** Reads the sharing key, ports and backend of a Service, as MetalLB does. */
-export function sharingTermsOf(service: ServiceFacts): SharingTerms {
+export function getSharingTerms(service: ServiceFacts): SharingTerms {
   const selector = Object.entries(service.selector).sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     key: service.key,

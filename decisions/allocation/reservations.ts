@@ -6,7 +6,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { ProbeStatus, Reservation, PoolReservations } from "./address-candidate.ts"
 import type { KnownUses } from "./known-uses.ts"
 import { findPool } from "./pool-index.ts"
-import { currentAddresses, validRequestedAddresses } from "./request.ts"
+import { parseCurrentAddresses, getValidRequestedAddresses } from "./request.ts"
 import { RetentionTable } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, Pool>
@@ -66,7 +66,11 @@ export class Reservations {
   hintsFor(service: ServiceFacts): AllocationHints {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, string>()
-    for (const address of [...(retained ?? []), ...validRequestedAddresses(service), ...currentAddresses(service)]) {
+    for (const address of [
+      ...(retained ?? []),
+      ...getValidRequestedAddresses(service),
+      ...parseCurrentAddresses(service),
+    ]) {
       const use = this.#knownUseOf(address, service.key)
       if (use !== undefined) knownUses.set(address, use)
     }
@@ -77,7 +81,7 @@ export class Reservations {
   isRetainedPoolMissing(service: ServiceFacts, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
-    return findPool(pools, [address]) === undefined && validRequestedAddresses(service).length === 0
+    return findPool(pools, [address]) === undefined && getValidRequestedAddresses(service).length === 0
   }
 
   /** Makes the next `takeChanges` return every reservation, for pools that start empty. */

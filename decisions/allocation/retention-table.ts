@@ -4,9 +4,9 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Retention } from "./address-candidate.ts"
-import { firstOfEachFamily } from "./families.ts"
+import { pickFirstPerFamily } from "./families.ts"
 import { findPool } from "./pool-index.ts"
-import { sharingTermsOf } from "./request.ts"
+import { getSharingTerms } from "./request.ts"
 
 /**
  * How long a Service still prefers the address of a deleted pool to its replacement. When all pools are deleted one
@@ -46,9 +46,9 @@ export class RetentionTable {
     const { key } = service
     if (addresses.length === 0) return this.release(key, nowMs)
     const previous = this.#records.get(key)?.addresses ?? []
-    if (sharingTermsOf(service).sharing === "")
+    if (getSharingTerms(service).sharing === "")
       for (const address of addresses) if (!previous.includes(address)) this.#forget(address)
-    const orphaned = firstOfEachFamily(previous.filter((ip) => !addresses.includes(ip) && !findPool(pools, [ip])))
+    const orphaned = pickFirstPerFamily(previous.filter((ip) => !addresses.includes(ip) && !findPool(pools, [ip])))
     if (orphaned.length === 0) this.#replacements.delete(key)
     else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })
     this.#set(key, { addresses: [...orphaned, ...addresses] })

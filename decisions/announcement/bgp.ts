@@ -1,17 +1,17 @@
 import type { Endpoint, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import { selectsAny } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
-import { familyOf, type Ip } from "../../protocols/ip.ts"
-import { prefixAround } from "../../protocols/prefix.ts"
+import { getIpFamily, type Ip } from "../../protocols/ip.ts"
+import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { AdvertisedRoute } from "./route.ts"
 import type { Verdict } from "../verdict.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { hasLocalTrafficPolicy, isEndpointReady, endpointNodes, servingEndpoints } from "./endpoints.ts"
+import { hasLocalTrafficPolicy, isEndpointReady, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import {
   describeIneligibleReason,
   type IneligibleReason,
   findIneligibleReason,
-  withdrawalFor,
+  withdrawalReasons,
 } from "./node-eligibility.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
@@ -78,11 +78,11 @@ export function decideBgp(
   if (stated !== undefined) return withhold("conflictingAdvertisements", { rule: "conflicting-attribute", ...stated })
 
   const reason = findIneligibleReason(view, me)
-  if (reason !== undefined) return withhold(withdrawalFor[reason], { rule: "node-ineligible", reason })
+  if (reason !== undefined) return withhold(withdrawalReasons[reason], { rule: "node-ineligible", reason })
 
   // As in MetalLB, BGP ignores endpoints without an address, and layer 2 does not.
-  const serving = servingEndpoints(endpoints).filter(({ addresses }) => addresses.length > 0)
-  if (hasLocalTrafficPolicy(service) && !endpointNodes(serving).has(me)) {
+  const serving = listServingEndpoints(endpoints).filter(({ addresses }) => addresses.length > 0)
+  if (hasLocalTrafficPolicy(service) && !listEndpointNodes(serving).has(me)) {
     return withhold("noLocalEndpoints", { rule: "no-local-endpoints" })
   }
   if (serving.length === 0) return withhold("noEndpoints", { rule: "no-endpoints" })
@@ -92,7 +92,7 @@ export function decideBgp(
   const perAdvertisement = advertisements.map((advertisement) => ({
     advertisement,
     routes: ips
-      .filter((ip) => (advertisement.family ?? familyOf(ip)) === familyOf(ip))
+      .filter((ip) => (advertisement.family ?? getIpFamily(ip)) === getIpFamily(ip))
       .map((ip) => routeOf(ip, advertisement)),
   }))
   return {
@@ -115,7 +115,7 @@ function replacementFor(
   view: ClusterView,
 ): string | undefined {
   const { nodeName, speakers, nodes, nodesWithoutPeer, mixedRing } = view
-  const ready = endpointNodes(serving.filter(isEndpointReady))
+  const ready = listEndpointNodes(serving.filter(isEndpointReady))
   if (ready.has(nodeName) || mixedRing === true || speakers === "unknown") return undefined
   return [...ready]
     .sort()
@@ -134,9 +134,9 @@ function withhold(reason: WithdrawalReason, cause: BgpReason): Verdict<BgpDecisi
 
 function routeOf(ip: Ip, advertisement: BGPAdvertisement): AdvertisedRoute {
   const { aggregationLength, aggregationLengthV6, localPref, communities, med, prepend, peers } = advertisement
-  const length = familyOf(ip) === "ipv4" ? aggregationLength : aggregationLengthV6
+  const length = getIpFamily(ip) === "ipv4" ? aggregationLength : aggregationLengthV6
   return {
-    prefix: prefixAround(ip, length).text,
+    prefix: toEnclosingPrefix(ip, length).text,
     localPref,
     communities,
     ...(med !== undefined && { med }),

@@ -4,7 +4,7 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { isLinkDownFor } from "./down-links.ts"
-import { unionOfInterfaces } from "./interfaces.ts"
+import { mergeInterfaces } from "./interfaces.ts"
 import type { Precedence } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
 import {
@@ -95,7 +95,7 @@ export function buildElectionContext(
 }
 
 /** Returns the advertisements of a pool that select the Service. */
-export const advertisementsFor = (
+export const selectAdvertisements = (
   service: ServiceFacts,
   ofPool: readonly L2Advertisement[],
 ): readonly L2Advertisement[] => ofPool.filter(({ serviceSelectors }) => selectsAny(serviceSelectors, service.labels))
@@ -103,7 +103,7 @@ export const advertisementsFor = (
 const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
 
 /** Returns an advertisement with `serviceSelectors` if the Service allows sharing. MetalLB announces no such Service. */
-export const sharingConflictIn = (
+export const findSharingConflict = (
   advertisements: readonly L2Advertisement[],
   service: ServiceFacts,
 ): L2Advertisement | undefined =>
@@ -152,7 +152,7 @@ function hasLostLink(node: string, { ips, advertisements, view }: ElectionContex
   const down = view.downLinks?.get(node)
   return (
     down !== undefined &&
-    isLinkDownFor(ips[0], unionOfInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))), down)
+    isLinkDownFor(ips[0], mergeInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))), down)
   )
 }
 
@@ -181,7 +181,7 @@ export function findMetallbExclusion(
 }
 
 /** Sums a node's preference weights over the advertisements that cover it. */
-export function preferenceScoreOf(node: string, advertisements: readonly L2Advertisement[]): number {
+export function computePreferenceScore(node: string, advertisements: readonly L2Advertisement[]): number {
   return advertisements.reduce((sum, { nodes, scores }) => (nodes.has(node) ? sum + (scores.get(node) ?? 0) : sum), 0)
 }
 

@@ -1,14 +1,14 @@
-import { type DownLinks, interfaceTag } from "../../cluster/node-meta.ts"
+import { type DownLinks, hashInterfaceName } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ClusterView } from "./cluster-view.ts"
 
 /** Selects the down links that an L2Advertisement names or whose subnet overlaps a pool. Returns undefined if none does. */
-export function relevantDownLinks(
+export function selectRelevantDownLinks(
   down: { readonly interfaces: readonly string[]; readonly subnets: DownLinks["subnets"] },
   view: ClusterView,
 ): DownLinks | undefined {
-  const interfaces = down.interfaces.filter((name) => view.interfaces?.has(name)).map(interfaceTag)
+  const interfaces = down.interfaces.filter((name) => view.interfaces?.has(name)).map(hashInterfaceName)
   const subnets = down.subnets.filter((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
     const blocks = view.snapshot.pools.values().flatMap((pool) => pool.blocks)
@@ -24,7 +24,7 @@ export function relevantDownLinks(
  * down, or the one in whose subnet the address lies.
  */
 export function isLinkDownFor(ip: Ip, interfaces: "all" | readonly string[], down: DownLinks): boolean {
-  const tags = interfaces === "all" ? undefined : interfaces.map(interfaceTag)
+  const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)
   if (tags?.every((tag) => down.interfaces.includes(tag)) === true) return true
   return down.subnets.some((subnet) => {
     const prefix = parsePrefix(subnet.prefix)

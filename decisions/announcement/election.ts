@@ -37,11 +37,11 @@ export function rankCandidates(
   scoreOf: (node: string) => number,
   precedence: Precedence = {},
 ): readonly RankedCandidate[] {
-  return [...new Set(nodes)].map((node) => rankedNode(node, ip, scoreOf(node), precedence)).sort(compareRanked)
+  return [...new Set(nodes)].map((node) => toRankedCandidate(node, ip, scoreOf(node), precedence)).sort(compareRanked)
 }
 
 /** Computes the sort key of one node. */
-export function rankedNode(
+export function toRankedCandidate(
   node: string,
   ip: Ip,
   score: number,
@@ -50,7 +50,7 @@ export function rankedNode(
   const ranked: { -readonly [Field in keyof RankedCandidate]: RankedCandidate[Field] } = {
     node,
     score,
-    digest: electionDigest(node, ip),
+    digest: computeElectionDigest(node, ip),
   }
   if (local !== undefined) {
     const { serving = 0, ready = 0 } = local.byNode.get(node) ?? {}
@@ -73,4 +73,4 @@ export const compareRanked = (a: RankedCandidate, b: RankedCandidate): number =>
   (a.digest < b.digest ? -1 : 1)
 
 /** Returns MetalLB's election hash: the SHA-256 of `<node>#<ip>` in hexadecimal. */
-export const electionDigest = (node: string, ip: Ip): string => hash("sha256", `${node}#${ip}`, "hex")
+export const computeElectionDigest = (node: string, ip: Ip): string => hash("sha256", `${node}#${ip}`, "hex")

@@ -7,11 +7,11 @@ import type { Endpoint, EndpointFacts, ServiceFacts } from "../../config/facts.t
 export const canServe = (endpoint: Endpoint): boolean => endpoint.ready !== false || endpoint.serving === true
 
 /** Returns the endpoints that are ready or serving. */
-export const servingEndpoints = (endpoints: EndpointFacts | undefined): readonly Endpoint[] =>
+export const listServingEndpoints = (endpoints: EndpointFacts | undefined): readonly Endpoint[] =>
   endpoints?.endpoints.filter(canServe) ?? []
 
 /** Returns the names of the nodes that have one of the endpoints. */
-export const endpointNodes = (endpoints: readonly Endpoint[]): ReadonlySet<string> =>
+export const listEndpointNodes = (endpoints: readonly Endpoint[]): ReadonlySet<string> =>
   new Set(endpoints.flatMap(({ nodeName }) => (nodeName === undefined ? [] : [nodeName])))
 
 /** Returns true for `externalTrafficPolicy: Local`. */
@@ -37,8 +37,8 @@ export function countLocalEndpoints(
   const local = group.filter(({ service }) => hasLocalTrafficPolicy(service))
   const byNode = new Map<string, { serving: number; ready: number }>()
   for (const { endpoints } of local) {
-    const readyNodes = endpointNodes(servingEndpoints(endpoints).filter(isEndpointReady))
-    for (const node of endpointNodes(servingEndpoints(endpoints))) {
+    const readyNodes = listEndpointNodes(listServingEndpoints(endpoints).filter(isEndpointReady))
+    for (const node of listEndpointNodes(listServingEndpoints(endpoints))) {
       const { serving = 0, ready = 0 } = byNode.get(node) ?? {}
       byNode.set(node, { serving: serving + 1, ready: ready + Number(readyNodes.has(node)) })
     }

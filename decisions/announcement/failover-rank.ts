@@ -2,18 +2,18 @@ import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
-  advertisementsFor,
+  selectAdvertisements,
   listConsideredNodes,
   type ElectionScope,
   buildElectionContext,
-  preferenceScoreOf,
+  computePreferenceScore,
   findExclusionIfAlive,
   filterBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { type Precedence, rankCandidates } from "./election.ts"
-import { unionOfInterfaces } from "./interfaces.ts"
-import { precedenceFor } from "./policies.ts"
+import { mergeInterfaces } from "./interfaces.ts"
+import { getPrecedence } from "./policies.ts"
 import type { ServiceDecision } from "./service.ts"
 
 /** This node's place in the election for a Service, counted as if all nodes were alive. */
@@ -59,7 +59,7 @@ export function computeFailoverRank(
   const { speakers } = view
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
   if (election?.candidates.some(({ node }) => node === me) !== true) return undefined
-  const advertisements = advertisementsFor(service, poolAdvertisements)
+  const advertisements = selectAdvertisements(service, poolAdvertisements)
   const context = buildElectionContext(service, [first, ...others], advertisements, endpoints, view, scope.shared)
   const { policies, preferred } = context
   const nodes = listConsideredNodes(view, speakers, scope).filter(
@@ -68,10 +68,10 @@ export function computeFailoverRank(
   const fitBy = (on: ClusterView): readonly string[] =>
     nodes.filter((node) => findExclusionIfAlive(node, { ...context, view: on }) === undefined)
   const fit = fitBy(view)
-  const { claims, spread } = precedenceFor(election.ip, policies)
+  const { claims, spread } = getPrecedence(election.ip, policies)
   const laidOut: Precedence = { ...(spread && { spread }) }
   const inOrder = (precedence: Precedence, among = fit): readonly string[] =>
-    rankCandidates(among, election.ip, (node) => preferenceScoreOf(node, advertisements), {
+    rankCandidates(among, election.ip, (node) => computePreferenceScore(node, advertisements), {
       ...preferred,
       ...precedence,
     }).map(({ node }) => node)
@@ -96,12 +96,12 @@ export function computeFailoverRank(
   const aheadWithStaleGossip = aheadIn(orderWithoutDrains, me, speakers).filter((node) => !ahead.includes(node))
   const coveringOf = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {
-    const interfaces = unionOfInterfaces(coveringOf(name))
+    const interfaces = mergeInterfaces(coveringOf(name))
     return interfaces === "all" ? [] : [[name, interfaces] as const]
   })
   return {
     ips: scope.shared?.ips ?? ips,
-    interfaces: unionOfInterfaces(filterBySubnet(coveringOf(me), context)),
+    interfaces: mergeInterfaces(filterBySubnet(coveringOf(me), context)),
     ahead,
     ...(elected.indexOf(me) > maxAliveAhead && { isDistant: true }),
     ...(limited.length > 0 && { interfacesOf: Object.fromEntries(limited) }),

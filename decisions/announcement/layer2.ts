@@ -3,30 +3,30 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import {
-  advertisementsFor,
+  selectAdvertisements,
   listConsideredNodes,
   type ExclusionReason,
   type ElectionScope,
   buildElectionContext,
-  preferenceScoreOf,
-  sharingConflictIn,
+  computePreferenceScore,
+  findSharingConflict,
   findExclusion,
   filterBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { rankCandidates } from "./election.ts"
 import { selectCandidates, type CheckedNode } from "./electorate.ts"
-import { hasLocalTrafficPolicy, endpointNodes, servingEndpoints } from "./endpoints.ts"
-import { unionOfInterfaces, areInterfacesMissing } from "./interfaces.ts"
+import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
+import { mergeInterfaces, areInterfacesMissing } from "./interfaces.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import {
   allowsHandOver,
   isTroupeOnlyReason,
   type IneligibleReason,
   findIneligibleReason,
-  withdrawalFor,
+  withdrawalReasons,
 } from "./node-eligibility.ts"
-import { resolvePolicies, policyReasons, precedenceFor } from "./policies.ts"
+import { resolvePolicies, listPolicyReasons, getPrecedence } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** The interfaces on which this node answers for a Service, or MetalLB's reason for withholding it. */
@@ -54,14 +54,14 @@ export function decideLayer2(
   scope: ElectionScope = {},
 ): Verdict<Layer2Decision, Layer2Reason> {
   const me = view.nodeName
-  const serving = servingEndpoints(endpoints)
+  const serving = listServingEndpoints(endpoints)
   if (serving.length === 0) return withhold("notOwner", { rule: "no-endpoints" })
 
-  const advertisements = advertisementsFor(service, poolAdvertisements)
+  const advertisements = selectAdvertisements(service, poolAdvertisements)
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
   }
-  const selective = sharingConflictIn(advertisements, service)
+  const selective = findSharingConflict(advertisements, service)
   if (selective !== undefined) {
     return withhold("sharedIPWithServiceSelector", {
       rule: "shared-ip-with-service-selector",
@@ -83,9 +83,9 @@ export function decideLayer2(
   const { shared } = scope
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
-  const precedence = { ...context.preferred, ...precedenceFor(ip, policies) }
+  const precedence = { ...context.preferred, ...getPrecedence(ip, policies) }
   const inOrder = (nodes: readonly string[]) =>
-    rankCandidates(nodes, ip, (node) => preferenceScoreOf(node, advertisements), precedence)
+    rankCandidates(nodes, ip, (node) => computePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
   const checked = listConsideredNodes(view, speakers, scope).map(
     (node): CheckedNode => ({ node, reason: findExclusion(node, context, speakers) }),
@@ -99,24 +99,24 @@ export function decideLayer2(
   const services = shared?.services.filter((key) => key !== service.key)
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findIneligibleReason(view, me)
-  const withdrawal = own !== undefined && isTroupeOnlyReason(own) ? withdrawalFor[own] : "notOwner"
+  const withdrawal = own !== undefined && isTroupeOnlyReason(own) ? withdrawalReasons[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = inOrder(candidates)
-  reasons.push(...policyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
+  reasons.push(...listPolicyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
   const leader = ranked[0]?.node
   if (
     services !== undefined &&
     leader !== undefined &&
     hasLocalTrafficPolicy(service) &&
-    !endpointNodes(serving).has(leader)
+    !listEndpointNodes(serving).has(leader)
   ) {
     const reason = leader === me ? "noLocalEndpoints" : withdrawal
     return withhold(reason, ...reasons, { rule: "leader-lacks-endpoint", leader, services })
   }
   if (leader !== me) return withhold(withdrawal, ...reasons)
 
-  const interfaces = unionOfInterfaces(filterBySubnet(covering, context))
+  const interfaces = mergeInterfaces(filterBySubnet(covering, context))
   reasons.push({ rule: "interfaces", interfaces })
   const interfacesMissing = interfaces !== "all" && areInterfacesMissing(interfaces, view.interfaces)
   if (interfacesMissing) reasons.push({ rule: "interfaces-missing", interfaces })

@@ -51,7 +51,7 @@ export const allowsHandOver = (reason: IneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** The withdrawal reason that is logged for an ineligible node. */
-export const withdrawalFor: Readonly<Record<IneligibleReason, WithdrawalReason>> = {
+export const withdrawalReasons: Readonly<Record<IneligibleReason, WithdrawalReason>> = {
   "network-unavailable": "nodeNetworkUnavailable",
   "exclude-label": "nodeLabeledExcludeBalancers",
   "out-of-service": "nodeOutOfService",

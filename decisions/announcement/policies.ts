@@ -1,4 +1,4 @@
-import { addressTag, interfaceTag, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashAddress, hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -11,7 +11,7 @@ export type ElectionFacts =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
-      /** The `sticky` claims by `addressTag`: for each claiming node, the epoch of its claim. */
+      /** The `sticky` claims by `hashAddress`: for each claiming node, the epoch of its claim. */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: Spread
     }
@@ -77,16 +77,16 @@ export function resolvePolicies(
 }
 
 /** Returns the claims and the `spread` order that apply to an address. */
-export function precedenceFor(ip: Ip, policies: ActivePolicies | undefined): Precedence {
+export function getPrecedence(ip: Ip, policies: ActivePolicies | undefined): Precedence {
   if (policies === undefined) return {}
   const { facts } = policies
-  const claims = policies.sticky ? facts.claims.get(addressTag(ip)) : undefined
+  const claims = policies.sticky ? facts.claims.get(hashAddress(ip)) : undefined
   const spread = policies.spread ? facts.spread.orders.get(ip) : undefined
   return { ...(claims && { claims }), ...(spread && { spread }) }
 }
 
 /** Returns the policy that determined the leader, if any. */
-export function policyReasons(
+export function listPolicyReasons(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
   policies: ActivePolicies | undefined,
@@ -111,7 +111,7 @@ export function findSubnetMismatch(
   if (subnets === undefined) return { kind: "subnets-unknown" }
   // The node's list of subnets is truncated. Keep it as a candidate, or the address might have none.
   if (subnets.more) return undefined
-  const tags = interfaces === "all" ? undefined : new Set(interfaces.map(interfaceTag))
+  const tags = interfaces === "all" ? undefined : new Set(interfaces.map(hashInterfaceName))
   const outside = ips.find(
     (ip) => !subnets.list.some((subnet) => (tags?.has(subnet.interface) ?? true) && prefixContains(subnet.prefix, ip)),
   )

@@ -1,6 +1,6 @@
 import { selectsAny } from "../../config/selector.ts"
 import type { Pool, Snapshot } from "../../config/snapshot.ts"
-import { familyOf, type Ip } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. For addresses from two pools it is their combination, named `a,b`. */
@@ -25,7 +25,7 @@ export function findServicePool(
   const [first] = parts
   if (first === undefined || parts.length < ips.length) return undefined
   if (parts.every(({ pool }) => pool === first.pool)) return first.pool
-  if (new Set(ips.map(familyOf)).size < ips.length) return undefined
+  if (new Set(ips.map(getIpFamily)).size < ips.length) return undefined
 
   const layer2 = parts
     .map(({ ip, pool }) => ({
@@ -46,7 +46,7 @@ export function findServicePool(
       nodes: new Set(one.nodes.values().filter(isAllowed)),
     })),
     bgpAdvertisements: parts.flatMap(({ ip, pool }) =>
-      pool.bgpAdvertisements.map((one) => ({ ...one, family: familyOf(ip) })),
+      pool.bgpAdvertisements.map((one) => ({ ...one, family: getIpFamily(ip) })),
     ),
   }
   const [only, second] = layer2

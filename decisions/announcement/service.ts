@@ -84,7 +84,7 @@ export function decideService(
 }
 
 /** Returns the pool and the layer 2 addresses of a managed Service, if all its addresses are valid and in a pool. */
-export function serviceAddresses(
+export function resolveServiceAddresses(
   service: ServiceFacts,
   { snapshot, loadBalancerClass }: ClusterView,
 ): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: Pool } | undefined {

@@ -1,9 +1,9 @@
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { advertisementsFor, type SharedAddress, sharingConflictIn } from "./candidates.ts"
+import { selectAdvertisements, type SharedAddress, findSharingConflict } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { countLocalEndpoints, hasLocalTrafficPolicy, servingEndpoints } from "./endpoints.ts"
-import { serviceAddresses } from "./service.ts"
+import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
+import { resolveServiceAddresses } from "./service.ts"
 
 /** A Service with its endpoints, which are undefined if it has no EndpointSlice. */
 export interface ServiceWithEndpoints {
@@ -19,13 +19,16 @@ const maxNamedServices = 5
  *
  * Returns undefined if separate elections agree anyway, or if a MetalLB speaker is a gossip member.
  */
-export function sharedAddressOf(group: readonly ServiceWithEndpoints[], view: ClusterView): SharedAddress | undefined {
+export function buildSharedAddress(
+  group: readonly ServiceWithEndpoints[],
+  view: ClusterView,
+): SharedAddress | undefined {
   if (group.length < 2 || view.mixedRing === true) return undefined
   const electing = group.flatMap(({ service, endpoints }) => {
-    const found = serviceAddresses(service, view)
-    if (found === undefined || servingEndpoints(endpoints).length === 0) return []
-    const advertisements = advertisementsFor(service, found.pool.l2Advertisements)
-    if (advertisements.length === 0 || sharingConflictIn(advertisements, service) !== undefined) return []
+    const found = resolveServiceAddresses(service, view)
+    if (found === undefined || listServingEndpoints(endpoints).length === 0) return []
+    const advertisements = selectAdvertisements(service, found.pool.l2Advertisements)
+    if (advertisements.length === 0 || findSharingConflict(advertisements, service) !== undefined) return []
     return [{ service, endpoints, ips: found.ips }]
   })
   const [first] = electing.map(({ ips }) => ips[0]).sort()
@@ -42,7 +45,7 @@ export function sharedAddressOf(group: readonly ServiceWithEndpoints[], view: Cl
 }
 
 /** Returns the Services that have one of `ips`, and those that share a further address with one of them. */
-export function servicesSharing(
+export function findSharingServices(
   ips: readonly Ip[],
   servicesOn: (ip: Ip) => readonly ServiceKey[],
   addressesOf: (service: ServiceKey) => readonly Ip[],

@@ -1,16 +1,16 @@
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import {
-  advertisementsFor,
+  selectAdvertisements,
   type ElectionContext,
   buildElectionContext,
-  preferenceScoreOf,
+  computePreferenceScore,
   type SharedAddress,
   findExclusionIfAlive,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { compareRanked, type RankedCandidate, rankedNode } from "./election.ts"
-import { precedenceFor } from "./policies.ts"
-import { serviceAddresses } from "./service.ts"
+import { compareRanked, type RankedCandidate, toRankedCandidate } from "./election.ts"
+import { getPrecedence } from "./policies.ts"
+import { resolveServiceAddresses } from "./service.ts"
 import { maxDeadAhead, maxAliveAhead } from "./failover-rank.ts"
 
 /**
@@ -39,7 +39,7 @@ const maxUnabridgedNodes = 8
  * Returns the shortlist for a Service, at the cost of one hash per speaker. Returns undefined if all nodes have to be
  * considered: in a small cluster, and during a drain with MetalLB speakers (see `electorate.ts`).
  */
-export function shortlistFor(input: ElectionInput): Shortlist | undefined {
+export function buildShortlist(input: ElectionInput): Shortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = contextOf(input)
@@ -59,7 +59,7 @@ export function shortlistFor(input: ElectionInput): Shortlist | undefined {
   }
   const cutoff = candidates[maxAliveAhead]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  const { claims, spread = [] } = precedenceFor(context.ips[0], context.policies)
+  const { claims, spread = [] } = getPrecedence(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return { nodes: [...names].sort(), ...(cutoff && { cutoff }) }
 }
@@ -78,9 +78,9 @@ export function hasSpeaker(node: string, { speakers, speakerNodes, nodes }: Clus
 }
 
 function contextOf({ service, endpoints, view, shared }: ElectionInput): ElectionContext | undefined {
-  const found = service && serviceAddresses(service, view)
+  const found = service && resolveServiceAddresses(service, view)
   if (service === undefined || found === undefined) return undefined
-  const advertisements = advertisementsFor(service, found.pool.l2Advertisements)
+  const advertisements = selectAdvertisements(service, found.pool.l2Advertisements)
   return advertisements.length === 0
     ? undefined
     : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
@@ -88,7 +88,7 @@ function contextOf({ service, endpoints, view, shared }: ElectionInput): Electio
 
 /** Ranks a node without `sticky` and `spread`. The nodes that those policies prefer are listed in any case. */
 const rankedIn = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
-  rankedNode(node, ips[0], preferenceScoreOf(node, advertisements), preferred)
+  toRankedCandidate(node, ips[0], computePreferenceScore(node, advertisements), preferred)
 
 const isBefore = (ranked: RankedCandidate, cutoff: RankedCandidate | undefined): boolean =>
   cutoff === undefined || compareRanked(ranked, cutoff) < 0

@@ -1,5 +1,5 @@
 import type { Ip } from "../../protocols/ip.ts"
-import { electionDigest } from "./election.ts"
+import { computeElectionDigest } from "./election.ts"
 
 /** One address with the policy `spread`. */
 export interface SpreadEntry {
@@ -129,7 +129,7 @@ function distanceOf(node: string, ip: Ip): number {
   const known = distances.get(pair)
   if (known !== undefined) return known
   if (distances.size >= maxDistances) distances.clear()
-  const distance = Number.parseInt(electionDigest(node, ip).slice(0, 12), 16)
+  const distance = Number.parseInt(computeElectionDigest(node, ip).slice(0, 12), 16)
   distances.set(pair, distance)
   return distance
 }

@@ -23,7 +23,7 @@ interface Layer2Announcement {
 export type AnnouncementProtocol = "bgp" | "layer2"
 
 /** Returns the addresses announced by a protocol, or undefined if there are none. With two pools it can be one of two. */
-export function announcedAddresses(
+export function listAnnouncedAddresses(
   announcement: Announcement | undefined,
   protocol: AnnouncementProtocol,
 ): readonly Ip[] | undefined {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { addressTag } from "../../cluster/node-meta.ts"
+import { hashAddress } from "../../cluster/node-meta.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
@@ -14,7 +14,7 @@ export interface ViewChange {
   readonly nodes: readonly string[]
   /** The changed nodes that may rank higher than before. */
   readonly promoted: readonly string[]
-  /** The `addressTag` of each address whose `sticky` claims or `spread` order changed. */
+  /** The `hashAddress` of each address whose `sticky` claims or `spread` order changed. */
   readonly addressTags: ReadonlySet<number>
 }
 
@@ -51,7 +51,7 @@ export function isAffected(
   input: ElectionInput,
 ): boolean {
   const { service, endpoints, shared } = input
-  if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(addressTag(ip)))) return true
+  if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashAddress(ip)))) return true
   if (shortlist === undefined) return nodes.length > 0
   if (nodes.some((node) => shortlist.nodes.includes(node))) return true
   // BGP holds no election, but it reads the nodes that have endpoints.
@@ -123,7 +123,7 @@ function changedAddresses({ election: before }: ClusterView, { election: after }
   if (before?.kind !== "on" || after?.kind !== "on") return new Set()
   return new Set([
     ...changedKeys(before.claims, after.claims),
-    ...changedKeys(before.spread.orders, after.spread.orders).map(addressTag),
+    ...changedKeys(before.spread.orders, after.spread.orders).map(hashAddress),
   ])
 }
 

@@ -14,7 +14,7 @@ import { DataqueryBuilder, PromQueryFormat } from "@grafana/grafana-foundation-s
 import { PanelBuilder as StatBuilder } from "@grafana/grafana-foundation-sdk/stat"
 import { PanelBuilder as TableBuilder } from "@grafana/grafana-foundation-sdk/table"
 import { PanelBuilder as GraphBuilder } from "@grafana/grafana-foundation-sdk/timeseries"
-import { type PanelSpec, rows } from "./panels.ts"
+import { type PanelSpec, dashboardRows } from "./panels.ts"
 
 const source = { type: "prometheus", uid: "${datasource}" }
 const metric = /\b(?:troupe|metallb|process|nodejs|workqueue|controller_runtime|rest_client)_\w+/g
@@ -29,7 +29,7 @@ export function applyDashboardVariables(
 }
 
 /** Builds the Grafana dashboard model. */
-export function dashboard(): Dashboard {
+export function buildDashboard(): Dashboard {
   const made = new DashboardBuilder("Troupe")
     .uid("troupe")
     .description("Announced addresses, pool usage and BGP session states")
@@ -39,7 +39,7 @@ export function dashboard(): Dashboard {
     .withVariable(new DatasourceVariableBuilder("datasource").label("Data source").type("prometheus"))
     .withVariable(variable("cluster", "Cluster"))
     .withVariable(variable("instance", "Node or Pod"))
-  for (const { title, panels } of rows) {
+  for (const { title, panels } of dashboardRows) {
     made.withRow(new RowBuilder(title))
     for (const panel of panels) made.withPanel(panelOf(panel))
   }

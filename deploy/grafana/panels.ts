@@ -38,7 +38,7 @@ export interface DashboardRow {
 
 const one = (expr: string, legend: string): readonly PanelQuery[] => [{ expr, legend }]
 
-export const rows: readonly DashboardRow[] = [
+export const dashboardRows: readonly DashboardRow[] = [
   {
     title: "Now",
     panels: [

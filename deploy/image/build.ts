@@ -1,10 +1,10 @@
 import fs from "node:fs"
 import { Command } from "commander"
-import { buildImage, imageName, platforms } from "./image.ts"
+import { buildImage, getImageName, platforms } from "./image.ts"
 
 // The entry point of `npm run image`.
 const { platform, output } = new Command("npm run image --")
-  .description(`Build the image ${imageName()} as an OCI archive`)
+  .description(`Build the image ${getImageName()} as an OCI archive`)
   .option("--platform <list>", "comma-separated target platforms", platforms.map(nameOf).join(","))
   .option("--output <file>", "path of the archive", "troupe-image.tar")
   .showHelpAfterError()

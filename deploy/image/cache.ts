@@ -4,7 +4,7 @@ import { homedir } from "node:os"
 import path from "node:path"
 
 /** Creates and returns a cache directory for downloads and compressed layers. It is safe to delete between builds. */
-export function cacheDirectory(...names: readonly string[]): string {
+export function getCacheDirectory(...names: readonly string[]): string {
   const directory = path.join(
     process.env["XDG_CACHE_HOME"] || path.join(homedir(), ".cache"),
     "troupe",
@@ -15,7 +15,7 @@ export function cacheDirectory(...names: readonly string[]): string {
   return directory
 }
 
-export const digestOf = (
+export const computeDigest = (
   algorithm: "sha256" | "sha512",
   bytes: Uint8Array,
   encoding: "hex" | "base64" = "hex",

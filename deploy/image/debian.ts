@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
-import { cacheDirectory, digestOf } from "./cache.ts"
+import { getCacheDirectory, computeDigest } from "./cache.ts"
 import type { LayerFile } from "./layer.ts"
 import { extractFromTar } from "./npm-package.ts"
 import type { Platform } from "./oci.ts"
@@ -23,7 +23,7 @@ const dayMs = 24 * 60 * 60 * 1000
  * Downloads the C and C++ libraries of this machine's Debian release for an architecture. Includes copyright files, and
  * dpkg records for vulnerability scanners.
  */
-export async function debianFiles(architecture: Architecture): Promise<LayerFile[]> {
+export async function fetchDebianFiles(architecture: Architecture): Promise<LayerFile[]> {
   const apt = aptFor(architecture)
   const files: LayerFile[] = []
   const triplet = triplets[architecture]
@@ -67,7 +67,7 @@ function documentsOf(deb: string, name: string): string {
 
 /** Runs apt with the machine's sources and keys, but with separate package lists. */
 function aptFor(architecture: Architecture): { readonly download: (name: string) => string } {
-  const directory = cacheDirectory("debian", architecture)
+  const directory = getCacheDirectory("debian", architecture)
   const lists = path.join(directory, "lists")
   fs.mkdirSync(path.join(lists, "partial"), { recursive: true })
   const status = path.join(directory, "status")
@@ -100,7 +100,7 @@ function aptFor(architecture: Architecture): { readonly download: (name: string)
       const listed = /^'[^']+' (\S+) \d+ SHA256:([0-9a-f]{64})/m.exec(fs.readFileSync(answer, "utf8"))
       if (!listed?.[1]) throw new Error(`apt has no package ${name} for ${architecture}`)
       const file = path.join(directory, listed[1])
-      const intact = () => fs.existsSync(file) && digestOf("sha256", fs.readFileSync(file)) === listed[2]
+      const intact = () => fs.existsSync(file) && computeDigest("sha256", fs.readFileSync(file)) === listed[2]
       if (!intact()) apt(directory, "download", name)
       if (!intact()) throw new Error(`${file} does not match Debian's checksum`)
       return file

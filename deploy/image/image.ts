@@ -1,11 +1,11 @@
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import { debianFiles } from "./debian.ts"
-import { type LayerFile, layerTar } from "./layer.ts"
-import { npmFiles } from "./npm-package.ts"
+import { fetchDebianFiles } from "./debian.ts"
+import { type LayerFile, buildLayerTar } from "./layer.ts"
+import { fetchNpmFiles } from "./npm-package.ts"
 import { type Platform, type PlatformImage, writeArchive } from "./oci.ts"
-import { bundle, entrypoint, koffi, nodeArchitecture, programs } from "./program.ts"
+import { bundleProgram, entrypoint, fetchKoffiFiles, nodeArchitecture, buildLauncherFiles } from "./program.ts"
 import { placeholderRepository } from "./repository.ts"
 
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
@@ -25,7 +25,7 @@ export interface BuiltImage {
 }
 
 /** Returns the image reference for the version in package.json. */
-export function imageName(repository = placeholderRepository): string {
+export function getImageName(repository = placeholderRepository): string {
   const { version } = JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as { version: string }
   return `${repository}:${version}`
 }
@@ -34,16 +34,19 @@ export function imageName(repository = placeholderRepository): string {
 export async function buildImage(
   file: string,
   wanted: readonly Platform[] = platforms,
-  name = imageName(),
+  name = getImageName(),
 ): Promise<BuiltImage> {
-  const program = [...(await bundle(project)), ...programs()]
+  const program = [...(await bundleProgram(project)), ...buildLauncherFiles()]
   const images: PlatformImage[] = []
   for (const platform of wanted) {
     images.push({
       platform,
       layers: [
-        { description: "runtime", tar: await layerTar(await runtime(platform)) },
-        { description: "troupe", tar: await layerTar([...program, ...(await koffi(project, platform))]) },
+        { description: "runtime", tar: await buildLayerTar(await runtime(platform)) },
+        {
+          description: "troupe",
+          tar: await buildLayerTar([...program, ...(await fetchKoffiFiles(project, platform))]),
+        },
       ],
       entrypoint,
       environment: ["PATH=/bin:/", "NODE_ENV=production"],
@@ -60,7 +63,7 @@ const capabilities = { netBindService: 10, netAdmin: 12, netRaw: 13, sysNice: 23
 
 /** Returns the layer with Node and its libraries, which seldom changes. */
 async function runtime({ architecture }: Platform): Promise<LayerFile[]> {
-  const node = await npmFiles(project, `node-linux-${nodeArchitecture[architecture]}`, ["bin/node", "LICENSE"])
+  const node = await fetchNpmFiles(project, `node-linux-${nodeArchitecture[architecture]}`, ["bin/node", "LICENSE"])
   const text = (path: string, content: string): LayerFile => ({ path, content: Buffer.from(content) })
   return [
     {
@@ -70,7 +73,7 @@ async function runtime({ architecture }: Platform): Promise<LayerFile[]> {
       capabilities: Object.values(capabilities),
     },
     { path: "usr/share/doc/node/LICENSE", content: node.get("LICENSE") ?? Buffer.alloc(0) },
-    ...(await debianFiles(architecture)),
+    ...(await fetchDebianFiles(architecture)),
     text("etc/passwd", "root:x:0:0:root:/:/\nnobody:x:65534:65534:nobody:/:/\n"),
     text("etc/group", "root:x:0:\nnobody:x:65534:\n"),
     text("etc/nsswitch.conf", "hosts: files dns\n"),

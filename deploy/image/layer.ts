@@ -17,7 +17,7 @@ export type LayerFile =
  * Builds a reproducible tar archive: sorted by name, owned by root, dated 1970.
  * @throws {Error} if two files have the same path.
  */
-export async function layerTar(files: readonly LayerFile[]): Promise<Buffer> {
+export async function buildLayerTar(files: readonly LayerFile[]): Promise<Buffer> {
   const entries = new Map<string, LayerFile>()
   for (const file of files) {
     if (entries.has(file.path)) throw new Error(`two files of the image are called ${file.path}`)

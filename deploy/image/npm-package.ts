@@ -3,7 +3,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { gunzipSync } from "node:zlib"
 import tar from "tar-stream"
-import { cacheDirectory, digestOf } from "./cache.ts"
+import { getCacheDirectory, computeDigest } from "./cache.ts"
 
 interface Lockfile {
   readonly packages: Readonly<Record<string, { readonly version: string; readonly integrity: string }>>
@@ -13,15 +13,19 @@ interface Lockfile {
  * Downloads files of a locked npm package. Unlike `npm ci`, it works for packages of other platforms.
  * @throws {Error} if the package is not in the lockfile or its checksum differs.
  */
-export async function npmFiles(project: string, name: string, wanted: readonly string[]): Promise<Map<string, Buffer>> {
+export async function fetchNpmFiles(
+  project: string,
+  name: string,
+  wanted: readonly string[],
+): Promise<Map<string, Buffer>> {
   const lock = JSON.parse(fs.readFileSync(path.join(project, "package-lock.json"), "utf8")) as Lockfile
   const locked = lock.packages[`node_modules/${name}`]
   if (locked === undefined) throw new Error(`package-lock.json has no ${name}`)
   const { version, integrity } = locked
-  const directory = cacheDirectory("npm")
+  const directory = getCacheDirectory("npm")
   const archive = path.join(directory, `${name.replace("@", "").replace("/", "-")}-${version}.tgz`)
   const intact = () =>
-    fs.existsSync(archive) && `sha512-${digestOf("sha512", fs.readFileSync(archive), "base64")}` === integrity
+    fs.existsSync(archive) && `sha512-${computeDigest("sha512", fs.readFileSync(archive), "base64")}` === integrity
   if (!intact()) {
     const args = ["pack", `${name}@${version}`, "--silent", "--prefer-offline", "--pack-destination", directory]
     execFileSync("npm", args, { cwd: project, stdio: ["ignore", "ignore", "inherit"] })

@@ -3,10 +3,10 @@ import { builtinModules } from "node:module"
 import path from "node:path"
 import { build, type BuildOptions, type Plugin } from "esbuild"
 import { callSitesFile } from "../../daemon/log-caller.ts"
-import { pageFilesFromSources } from "../../ui/web/page-files.ts"
+import { buildPageFiles } from "../../ui/web/page-files.ts"
 import type { LayerFile } from "./layer.ts"
 import { findLogCallSites } from "./log-call-sites.ts"
-import { npmFiles } from "./npm-package.ts"
+import { fetchNpmFiles } from "./npm-package.ts"
 import type { Platform } from "./oci.ts"
 
 /** Node's name of an architecture, which npm packages use. */
@@ -75,7 +75,7 @@ const nodeModules: Plugin = {
 }
 
 /** Bundles Troupe and its libraries, which saves 60 MB over running the sources. Identifiers are kept for stack traces. */
-export async function bundle(project: string): Promise<LayerFile[]> {
+export async function bundleProgram(project: string): Promise<LayerFile[]> {
   const options = {
     absWorkingDir: project,
     outdir: bundleDirectory,
@@ -114,7 +114,7 @@ export async function bundle(project: string): Promise<LayerFile[]> {
       path: `${bundleDirectory}/${callSitesFile}`,
       content: Buffer.from(JSON.stringify(Object.fromEntries(callSites))),
     },
-    { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(pageFilesFromSources())) },
+    { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildPageFiles())) },
     {
       path: licencesFile,
       content: licences(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
@@ -144,15 +144,15 @@ function licences(project: string, inputs: readonly string[]): Buffer {
 }
 
 /** The native part of koffi, which makes system calls. Its JavaScript is in the bundle. */
-export async function koffi(project: string, { architecture }: Platform): Promise<LayerFile[]> {
+export async function fetchKoffiFiles(project: string, { architecture }: Platform): Promise<LayerFile[]> {
   const arch = nodeArchitecture[architecture]
   const name = `@koromix/koffi-linux-${arch}`
-  const files = await npmFiles(project, name, ["package.json", "index.js", `linux_${arch}/koffi.node`])
+  const files = await fetchNpmFiles(project, name, ["package.json", "index.js", `linux_${arch}/koffi.node`])
   return [...files].map(([file, content]) => ({ path: `${bundleDirectory}/node_modules/${name}/${file}`, content }))
 }
 
 /** Returns the launcher scripts. MetalLB's chart and operator start `/speaker` and `/controller`. `/troupe` is the CLI. */
-export function programs(): LayerFile[] {
+export function buildLauncherFiles(): LayerFile[] {
   const program = (name: string, script: string): LayerFile => ({
     path: name,
     executable: true,

@@ -1,7 +1,7 @@
 // For the Dockerfile: writes the image's program layer, for this machine's architecture, into a new directory.
 import fs from "node:fs"
 import path from "node:path"
-import { bundle, koffi, programs } from "./program.ts"
+import { bundleProgram, fetchKoffiFiles, buildLauncherFiles } from "./program.ts"
 
 const [directory] = process.argv.slice(2)
 if (directory === undefined || fs.existsSync(directory)) {
@@ -10,8 +10,11 @@ if (directory === undefined || fs.existsSync(directory)) {
 }
 
 const project = path.resolve(import.meta.dirname, "../..")
-const native = await koffi(project, { os: "linux", architecture: process.arch === "arm64" ? "arm64" : "amd64" })
-for (const file of [...(await bundle(project)), ...programs(), ...native]) {
+const native = await fetchKoffiFiles(project, {
+  os: "linux",
+  architecture: process.arch === "arm64" ? "arm64" : "amd64",
+})
+for (const file of [...(await bundleProgram(project)), ...buildLauncherFiles(), ...native]) {
   if (!("content" in file)) throw new Error(`${file.path} is not a regular file`)
   const target = path.join(directory, file.path)
   fs.mkdirSync(path.dirname(target), { recursive: true })

@@ -2,16 +2,16 @@ import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { Command } from "commander"
-import { digestOf, writeAtomically } from "../image/cache.ts"
-import { debianFiles } from "../image/debian.ts"
-import { buildImage, imageName, platforms } from "../image/image.ts"
+import { computeDigest, writeAtomically } from "../image/cache.ts"
+import { fetchDebianFiles } from "../image/debian.ts"
+import { buildImage, getImageName, platforms } from "../image/image.ts"
 import { isQualifiedRepository, placeholderRepository } from "../image/repository.ts"
-import { chartArchive, commandArchive, manifests, packageOf } from "./files.ts"
-import { billOfMaterials } from "./sbom.ts"
+import { buildChartArchive, buildCommandArchive, renderManifests, readPackageJson } from "./files.ts"
+import { buildSbom } from "./sbom.ts"
 
 // The entry point of `npm run release`.
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
-const { version } = packageOf(project)
+const { version } = readPackageJson(project)
 const command = new Command("npm run release --")
   .description(`Build all files of release ${version}`)
   .option("--output <directory>", "output directory; other files in it are kept", "dist")
@@ -32,23 +32,23 @@ try {
 }
 
 const image = `troupe-${version}-image.tar`
-await buildImage(path.join(output, image), platforms, imageName(repository))
-const debian = [...(await debianFiles("amd64")), ...(await debianFiles("arm64"))]
+await buildImage(path.join(output, image), platforms, getImageName(repository))
+const debian = [...(await fetchDebianFiles("amd64")), ...(await fetchDebianFiles("arm64"))]
 const files = {
-  [`troupe-${version}.tgz`]: await chartArchive(project, repository),
-  [`troupe-${version}.yaml`]: manifests(project, repository),
+  [`troupe-${version}.tgz`]: await buildChartArchive(project, repository),
+  [`troupe-${version}.yaml`]: renderManifests(project, repository),
   [`troupe-${version}-fence-dead-nodes.yaml`]: fs.readFileSync(path.join(project, "deploy/fence-dead-nodes.yaml")),
-  [`troupe-command-${version}.tgz`]: await commandArchive(project),
-  [`troupe-${version}.cdx.json`]: billOfMaterials(project, debian),
+  [`troupe-command-${version}.tgz`]: await buildCommandArchive(project),
+  [`troupe-${version}.cdx.json`]: buildSbom(project, debian),
 }
 for (const [name, content] of Object.entries(files)) writeAtomically(path.join(output, name), Buffer.from(content))
 
 const checksums = [image, ...Object.keys(files)]
   .sort()
-  .map((name) => `${digestOf("sha256", fs.readFileSync(path.join(output, name)))}  ${name}\n`)
+  .map((name) => `${computeDigest("sha256", fs.readFileSync(path.join(output, name)))}  ${name}\n`)
   .join("")
 writeAtomically(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
 process.stdout.write(checksums)
 if (repository === placeholderRepository) {
-  console.error(`Nodes cannot pull ${imageName()}. Import ${image} on each node, or set --repository.`)
+  console.error(`Nodes cannot pull ${getImageName()}. Import ${image} on each node, or set --repository.`)
 }

@@ -3,8 +3,8 @@ import path from "node:path"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { parse } from "yaml"
-import { type LayerFile, layerTar } from "../image/layer.ts"
-import { bundle, licencesFile } from "../image/program.ts"
+import { type LayerFile, buildLayerTar } from "../image/layer.ts"
+import { bundleProgram, licencesFile } from "../image/program.ts"
 import { placeholderRepository } from "../image/repository.ts"
 
 interface Package {
@@ -18,15 +18,15 @@ interface Package {
   readonly optionalDependencies: Readonly<Record<string, string>>
 }
 
-export const packageOf = (project: string): Package =>
+export const readPackageJson = (project: string): Package =>
   JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as Package
 
 /** Builds a reproducible .tgz archive. */
 const archive = async (files: readonly LayerFile[]): Promise<Buffer> =>
-  promisify(gzip)(await layerTar(files), { level: 9 })
+  promisify(gzip)(await buildLayerTar(files), { level: 9 })
 
 /** Packages the chart as `helm package` does, with `repository` as its default image. */
-export function chartArchive(project: string, repository = placeholderRepository): Promise<Buffer> {
+export function buildChartArchive(project: string, repository = placeholderRepository): Promise<Buffer> {
   const chart = path.join(project, "deploy/chart")
   const files = fs
     .readdirSync(chart, { recursive: true, withFileTypes: true })
@@ -41,7 +41,7 @@ export function chartArchive(project: string, repository = placeholderRepository
 }
 
 /** Returns the manifests of `kubectl apply -k deploy` as one file, with `repository` as the image. */
-export function manifests(project: string, repository = placeholderRepository): string {
+export function renderManifests(project: string, repository = placeholderRepository): string {
   const directory = path.join(project, "deploy")
   const kustomization = parse(fs.readFileSync(path.join(directory, "kustomization.yaml"), "utf8")) as {
     readonly images: readonly { readonly name: string; readonly newTag: string }[]
@@ -64,8 +64,9 @@ export function manifests(project: string, repository = placeholderRepository): 
  * Builds the package for `npm install --global FILE`. It is bundled, because Node does not run TypeScript under
  * node_modules. npm installs koffi and Node for the user's platform.
  */
-export async function commandArchive(project: string): Promise<Buffer> {
-  const { name, version, description, license, engines, bin, dependencies, optionalDependencies } = packageOf(project)
+export async function buildCommandArchive(project: string): Promise<Buffer> {
+  const { name, version, description, license, engines, bin, dependencies, optionalDependencies } =
+    readPackageJson(project)
   const programs = [...new Set(Object.values(bin)), "bin/with-node.mjs"]
   const text = (file: string) => fs.readFileSync(path.join(project, file), "utf8")
   const described = {
@@ -90,7 +91,7 @@ export async function commandArchive(project: string): Promise<Buffer> {
       content: Buffer.from(content),
       executable: programs.includes(file),
     })),
-    ...(await bundle(project)).map((file) => ({
+    ...(await bundleProgram(project)).map((file) => ({
       ...file,
       path: `package/${file.path === licencesFile ? "THIRD-PARTY-LICENSES.txt" : file.path}`,
     })),

@@ -12,7 +12,7 @@ interface Bom {
  * Builds a CycloneDX SBOM of the npm and Debian packages. It has no timestamp or random serial number, so it is
  * reproducible.
  */
-export function billOfMaterials(project: string, debian: readonly LayerFile[]): string {
+export function buildSbom(project: string, debian: readonly LayerFile[]): string {
   const npm = ["sbom", "--omit=dev", "--package-lock-only", "--sbom-format=cyclonedx"]
   const made = JSON.parse(
     execFileSync("npm", npm, { cwd: project, encoding: "utf8", maxBuffer: 64 * 1024 * 1024 }),

@@ -15,11 +15,11 @@ import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { loadCluster } from "../../kubernetes/client/load.ts"
-import { installed } from "../../lab/run.ts"
+import { isInstalled } from "../../lab/run.ts"
 import { until } from "../../lab/wait.ts"
 import type { ApiCall } from "../roles.ts"
-import { auditArguments, auditedCalls } from "./audit.ts"
-import { program, programsMissing } from "./build.ts"
+import { buildAuditArguments, readAuditedCalls } from "./audit.ts"
+import { getProgramPath, programsMissing } from "./build.ts"
 
 /** Paths of etcd and kube-apiserver. The latter may have to be built first. */
 export interface ApiServerBinaries {
@@ -39,10 +39,10 @@ export async function findApiServerBinaries(): Promise<ApiServerBinaries | strin
       ? { etcd, kubeApiServer: async () => server }
       : `needs etcd and kube-apiserver in KUBEBUILDER_ASSETS (${assets})`
   }
-  if (!(await installed("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
+  if (!(await isInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
   const reason = programsMissing()
   return reason === undefined
-    ? { etcd: "etcd", kubeApiServer: () => program("kube-apiserver") }
+    ? { etcd: "etcd", kubeApiServer: () => getProgramPath("kube-apiserver") }
     : `${reason}, or KUBEBUILDER_ASSETS`
 }
 
@@ -86,7 +86,7 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
   try {
     children.push(startEtcd(found.etcd, directory))
     const [token = ""] = writeCredentials(directory, [adminUser]).values()
-    const audit = auditArguments(directory)
+    const audit = buildAuditArguments(directory)
     // Another process may take the free port first.
     for (let attempt = 1; ; attempt++) {
       const port = await freePort()
@@ -106,7 +106,7 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
           if (!(await tryStart())) throw startFailure(directory)
         }
       }
-      if (await tryStart()) return { kubeconfig, stop, snapshot, calls: () => auditedCalls(directory) }
+      if (await tryStart()) return { kubeconfig, stop, snapshot, calls: () => readAuditedCalls(directory) }
       if (attempt === portAttempts) throw startFailure(directory)
     }
   } catch (error) {
@@ -154,15 +154,15 @@ function startEtcd(program: string, directory: string): ChildProcess {
 }
 
 /** A user of the API server, as a line of its token file. */
-export interface User {
+export interface ApiUser {
   readonly name: string
   readonly group?: string
 }
 
-export const adminUser: User = { name: "admin", group: "system:masters" }
+export const adminUser: ApiUser = { name: "admin", group: "system:masters" }
 
 /** Writes the ServiceAccount signing key and the token file. Returns the tokens by user name. */
-export function writeCredentials(directory: string, users: readonly User[]): ReadonlyMap<string, string> {
+export function writeCredentials(directory: string, users: readonly ApiUser[]): ReadonlyMap<string, string> {
   const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey
   const pem = key.export({ type: "pkcs1", format: "pem" })
   writeFileSync(path.join(directory, "service-account.key"), pem, { mode: 0o600 })
@@ -173,7 +173,7 @@ export function writeCredentials(directory: string, users: readonly User[]): Rea
 }
 
 /** Returns the flags that all test API servers share. `directory` holds the files of `writeCredentials`. */
-export const serverArguments = (directory: string): readonly string[] => [
+export const buildServerArguments = (directory: string): readonly string[] => [
   `--cert-dir=${directory}/certificates`,
   "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112",
   "--service-account-issuer=https://kubernetes.default.svc",
@@ -190,7 +190,7 @@ const onLoopback = (port: number): readonly string[] => [
   `--secure-port=${port}`,
   "--endpoint-reconciler-type=none",
   "--authorization-mode=RBAC",
-  ...serverArguments("."),
+  ...buildServerArguments("."),
 ]
 
 function launch(command: string, args: readonly string[], directory: string, name: string): ChildProcess {

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
-import { objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { systemNamespace } from "../../lab/objects.ts"
 import type { ApiCall } from "../roles.ts"
 
@@ -9,7 +9,7 @@ const logFile = "audit.log"
 const accountPrefix = `system:serviceaccount:${systemNamespace}:`
 
 /** Writes the audit policy into the API server's directory, and returns the flags that enable it. */
-export function auditArguments(directory: string): readonly string[] {
+export function buildAuditArguments(directory: string): readonly string[] {
   const users = ["controller", "speaker"].map((account) => `${accountPrefix}${account}`)
   const policy = {
     apiVersion: "audit.k8s.io/v1",
@@ -22,25 +22,25 @@ export function auditArguments(directory: string): readonly string[] {
 }
 
 /** Returns the distinct API calls of controller and speaker from the audit log. */
-export function auditedCalls(directory: string): readonly ApiCall[] {
+export function readAuditedCalls(directory: string): readonly ApiCall[] {
   const calls = new Map<string, ApiCall>()
   for (const line of readFileSync(path.join(directory, logFile), "utf8").split("\n").filter(Boolean)) {
-    const event = objectAt(JSON.parse(line))
-    const target = objectAt(event, "objectRef")
+    const event = getObjectAt(JSON.parse(line))
+    const target = getObjectAt(event, "objectRef")
     // Skip non-resource paths such as /version, which every account may read.
-    if (textOf(target["resource"]) === "") continue
-    const subresource = textOf(target["subresource"])
-    const verb = textOf(event["verb"])
+    if (asString(target["resource"]) === "") continue
+    const subresource = asString(target["subresource"])
+    const verb = asString(event["verb"])
     // A server-side apply that creates the object needs both rights.
-    const isCreated = verb === "patch" && objectAt(event, "responseStatus")["code"] === 201
+    const isCreated = verb === "patch" && getObjectAt(event, "responseStatus")["code"] === 201
     for (const each of isCreated ? [verb, "create"] : [verb]) {
       const call: ApiCall = {
-        account: textOf(objectAt(event, "user")["username"]).slice(accountPrefix.length),
+        account: asString(getObjectAt(event, "user")["username"]).slice(accountPrefix.length),
         verb: each,
-        group: textOf(target["apiGroup"]),
-        resource: `${textOf(target["resource"])}${subresource && `/${subresource}`}`,
-        ...(textOf(target["namespace"]) !== "" && { namespace: textOf(target["namespace"]) }),
-        ...(textOf(target["name"]) !== "" && { name: textOf(target["name"]) }),
+        group: asString(target["apiGroup"]),
+        resource: `${asString(target["resource"])}${subresource && `/${subresource}`}`,
+        ...(asString(target["namespace"]) !== "" && { namespace: asString(target["namespace"]) }),
+        ...(asString(target["name"]) !== "" && { name: asString(target["name"]) }),
       }
       calls.set(JSON.stringify(call), call)
     }

@@ -1,6 +1,6 @@
 import { readFileSync, symlinkSync } from "node:fs"
 import path from "node:path"
-import { buildIfMain, cheapFlags, goPrograms } from "./go-build.ts"
+import { buildIfMain, getFastBuildFlags, defineGoPrograms } from "./go-build.ts"
 
 /**
  * Builds Kubernetes and Helm from their Go modules, once per machine, into a cache. `node bin/with-node.mjs
@@ -28,11 +28,11 @@ const stamped = {
   "helm.sh/helm/v3/pkg/lint/rules.k8sVersionMinor": minor,
 }
 
-export const kubernetesPrograms = goPrograms({
+export const kubernetesPrograms = defineGoPrograms({
   directory: import.meta.dirname,
   name: `kubernetes-${kubernetesVersion}`,
   sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
-  flags: cheapFlags(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
+  flags: getFastBuildFlags(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
   // These packages build the binaries `cluster`, `pause` and `helm`.
   packages: [".", "./pause", "helm.sh/helm/v3/cmd/helm"],
   finish(directory) {
@@ -43,7 +43,7 @@ export const kubernetesPrograms = goPrograms({
 export const programsMissing = kubernetesPrograms.missing
 export const programsBuilt = kubernetesPrograms.built
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */
-export const program = async (name: ProgramName): Promise<string> =>
+export const getProgramPath = async (name: ProgramName): Promise<string> =>
   path.join(await kubernetesPrograms.directory(), name)
 
 await buildIfMain(import.meta.url, "Kubernetes", kubernetesPrograms)

@@ -30,13 +30,13 @@ export interface GoPrograms {
 }
 
 // Returns flags for a faster build, without symbols, DWARF and inlining.
-export const cheapFlags = (stamps: readonly string[] = []): readonly string[] => [
+export const getFastBuildFlags = (stamps: readonly string[] = []): readonly string[] => [
   "-trimpath",
   `-ldflags=${["-s -w", ...stamps].join(" ")}`,
   "-gcflags=all=-l -dwarf=false",
 ]
 
-export function goPrograms(module: GoModule): GoPrograms {
+export function defineGoPrograms(module: GoModule): GoPrograms {
   const read = (file: string) => readFileSync(path.join(module.directory, file), "utf8")
 
   function target(): string {
@@ -50,7 +50,7 @@ export function goPrograms(module: GoModule): GoPrograms {
   function missing(): string | undefined {
     if (existsSync(target())) return undefined
     const [, major = "1", minor = "0"] = /^go (\d+)\.(\d+)/m.exec(read("go.mod")) ?? []
-    const version = spawnSync(go(), ["env", "GOVERSION"], { encoding: "utf8", env: goEnvironment() })
+    const version = spawnSync(findGoBinary(), ["env", "GOVERSION"], { encoding: "utf8", env: getGoEnvironment() })
     if (version.status !== 0) return `needs Go ${major}.${minor}`
     const [, haveMajor = "0", haveMinor = "0"] = /^go(\d+)\.(\d+)/.exec(version.stdout) ?? []
     const enough = Number(haveMajor) * 1000 + Number(haveMinor) >= Number(major) * 1000 + Number(minor)
@@ -90,8 +90,8 @@ export async function buildIfMain(url: string, description: string, { missing, d
   } else console.log(await directory())
 }
 
-export const go = (): string => process.env["GO"] || "go"
-export const goEnvironment = () => ({
+export const findGoBinary = (): string => process.env["GO"] || "go"
+export const getGoEnvironment = () => ({
   ...process.env,
   CGO_ENABLED: "0",
   GOFLAGS: "-buildvcs=false",
@@ -100,7 +100,11 @@ export const goEnvironment = () => ({
 
 function runGo(directory: string, args: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = spawn(go(), args, { cwd: directory, env: goEnvironment(), stdio: ["ignore", "ignore", "pipe"] })
+    const child = spawn(findGoBinary(), args, {
+      cwd: directory,
+      env: getGoEnvironment(),
+      stdio: ["ignore", "ignore", "pipe"],
+    })
     let stderr = ""
     child.stderr.setEncoding("utf8")
     child.stderr.on("data", (text: string) => {

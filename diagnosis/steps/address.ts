@@ -4,27 +4,30 @@ import {
   familyName,
   type AllocationRefusal,
 } from "../../decisions/allocation/reasons.ts"
-import { requestedPool } from "../../decisions/allocation/request.ts"
-import { quoted } from "../../common/plain-text.ts"
+import { getRequestedPool } from "../../decisions/allocation/request.ts"
+import { quoteText } from "../../common/plain-text.ts"
 import type { Finding, ServiceCheck } from "../diagnosis.ts"
-import { statusConflict } from "../flapping.ts"
-import { misplacedResource } from "../misplaced.ts"
-import { failed, passed } from "../checks.ts"
+import { findStatusConflict } from "../flapping.ts"
+import { findMisplacedResource } from "../misplaced.ts"
+import { failedCheck, passedCheck } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
-import { addressesOf, list, unique, verb } from "../words.ts"
+import { listServiceAddresses, formatList, deduplicate, conjugate } from "../words.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
 export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   const { allocation } = input
-  const conflict = statusConflict(input)
-  if (conflict !== undefined) return [failed({}, conflict)]
-  const addresses = addressesOf(input)
+  const conflict = findStatusConflict(input)
+  if (conflict !== undefined) return [failedCheck({}, conflict)]
+  const addresses = listServiceAddresses(input)
   if (addresses.length > 0 || allocation.kind === "other-class")
     return addresses.map((address) => checkOwner(input, address))
-  if (allocation.kind === "no-valid-pools") return [failed({}, noValidPools(input, allocation.errors))]
+  if (allocation.kind === "no-valid-pools") return [failedCheck({}, noValidPools(input, allocation.errors))]
   const { decision, reasons } = allocation.verdict
   return [
-    failed({}, decision.state === "assigned" ? notWritten(input, decision.ingress) : explainUnassigned(input, reasons)),
+    failedCheck(
+      {},
+      decision.state === "assigned" ? notWritten(input, decision.ingress) : explainUnassigned(input, reasons),
+    ),
   ]
 }
 
@@ -34,10 +37,10 @@ function checkOwner({ nodes, pool, announced, installNamespace }: DiagnosisInput
     .values()
     .find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].some((ip) => ip === address))?.name
   const described = `${address}${pool === undefined ? "" : ` (pool ${pool.name})`}`
-  if (owner === undefined) return passed({ address }, described)
+  if (owner === undefined) return passedCheck({ address }, described)
   const measured = `${described} is the address of ${owner}`
-  if (owner === announced.layer2?.node || nodes.size === 1) return passed({ address }, measured)
-  return failed(
+  if (owner === announced.layer2?.node || nodes.size === 1) return passedCheck({ address }, measured)
+  return failedCheck(
     { address },
     {
       cause: "address-of-a-node",
@@ -68,7 +71,7 @@ function noValidPools({ installNamespace }: DiagnosisInput, errors: readonly str
 }
 
 function notWritten({ installNamespace, controller }: DiagnosisInput, wanted: readonly string[]): Finding {
-  const measured = `${list(wanted)} is available but has not been assigned`
+  const measured = `${formatList(wanted)} is available but has not been assigned`
   if (controller === "does-not-run")
     return {
       cause: "controller-does-not-run",
@@ -101,7 +104,7 @@ function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationRe
   const last = reasons.findLast(({ kind }) => kind !== "pool-skipped")
   const explanation = last === undefined ? undefined : explainReason(input, last, reasons)
   const passedOver = reasons.filter((reason) => reason.kind === "pool-skipped")
-  const named = requestedPool(input.service) !== ""
+  const named = getRequestedPool(input.service) !== ""
   return {
     ...(explanation ?? {
       cause: "request-invalid",
@@ -124,7 +127,7 @@ function explainReason(
   switch (last.kind) {
     case "no-pools":
       return (
-        misplacedResource(input, ["IPAddressPool"]) ?? {
+        findMisplacedResource(input, ["IPAddressPool"]) ?? {
           cause: "no-pools",
           reasons: "there is no IPAddressPool",
           fix: [
@@ -189,9 +192,9 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
       return exhausted(input, [refusal])
     case "pool-unknown":
       return (
-        misplacedResource(input, ["IPAddressPool"], refusal.pool) ?? {
+        findMisplacedResource(input, ["IPAddressPool"], refusal.pool) ?? {
           cause: "pool-unknown",
-          reasons: `the requested pool ${quoted(refusal.pool)} does not exist in namespace ${installNamespace}`,
+          reasons: `the requested pool ${quoteText(refusal.pool)} does not exist in namespace ${installNamespace}`,
           fix: [
             {
               text: "Correct the annotation metallb.io/address-pool. To list the pools",
@@ -214,7 +217,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
     case "not-in-a-pool":
       return {
         cause: "address-in-no-pool",
-        reasons: `the requested address ${list(refusal.addresses)} is in no pool`,
+        reasons: `the requested address ${formatList(refusal.addresses)} is in no pool`,
         fix: [
           {
             text: "Request another address, or add it to a pool",
@@ -226,14 +229,14 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
       if (refusal.reasons === "pods")
         return {
           cause: "shared-address-other-pods",
-          reasons: `it cannot share an address with ${list(refusal.others)}, whose traffic policy or selector differs`,
+          reasons: `it cannot share an address with ${formatList(refusal.others)}, whose traffic policy or selector differs`,
           fix: [
             { text: "Give both the same externalTrafficPolicy: Cluster, or Local with the same selector", run: edit },
           ],
         }
       return {
         cause: "address-taken",
-        reasons: `the requested address is in use by ${list(refusal.others)}`,
+        reasons: `the requested address is in use by ${formatList(refusal.others)}`,
         fix: [
           {
             text: "Request another address, or give both Services the same metallb.io/allow-shared-ip and different ports",
@@ -262,7 +265,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
     case "request-pool":
       return {
         cause: "request-invalid",
-        reasons: `the requested address is not in the requested pool ${quoted(refusal.pool)}`,
+        reasons: `the requested address is not in the requested pool ${quoteText(refusal.pool)}`,
         fix: [{ text: "Remove one of the two", run: edit }],
       }
     case "none-available":
@@ -289,12 +292,12 @@ function exhausted(
     return { pool, families: isOptional ? [] : families }
   })
   const full = lacking.filter(({ families }) => families.length === 0)
-  const names = unique((full.length > 0 ? full : lacking).map(({ pool }) => pool))
-  const subject = `${verb(names, "pool", "pools")} ${list(names)} ${verb(names, "has", "have")}`
+  const names = deduplicate((full.length > 0 ? full : lacking).map(({ pool }) => pool))
+  const subject = `${conjugate(names, "pool", "pools")} ${formatList(names)} ${conjugate(names, "has", "have")}`
   const run = `kubectl -n ${installNamespace} edit ipaddresspool ${names[0] ?? ""}`
   if (full.length > 0)
     return { cause: "pool-full", reasons: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }
-  const families = unique(lacking.flatMap((one) => one.families.map((family) => familyName[family])))
+  const families = deduplicate(lacking.flatMap((one) => one.families.map((family) => familyName[family])))
   return {
     cause: "pool-lacks-family",
     reasons:
@@ -320,7 +323,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
   if (manual.length > 0)
     return {
       cause: "pool-not-automatic",
-      reasons: `pool ${list(manual)} must be requested by name (autoAssign: false)`,
+      reasons: `pool ${formatList(manual)} must be requested by name (autoAssign: false)`,
       fix: [
         {
           run: `kubectl -n ${service.namespace} annotate service ${service.name} metallb.io/address-pool=${manual[0] ?? ""}`,

@@ -1,43 +1,45 @@
 import type { Finding } from "../diagnosis.ts"
-import { protocolOf } from "../first-line.ts"
+import { getNeighborProtocol } from "../first-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedReply } from "../observations.ts"
 import { getObservation } from "../checks.ts"
-import { interfacesOn } from "../subnets.ts"
-import { list, settingOf, unique } from "../words.ts"
+import { listNodeInterfaces } from "../subnets.ts"
+import { formatList, formatSysctlName, deduplicate } from "../words.ts"
 import type { Resolution } from "./unanswered.ts"
 
 type Conflict = Omit<Finding, "effect" | "measured">
 
 /** Finds a host other than the announcing node that answers ARP or NDP for the address. */
-export function addressConflict(
+export function findAddressConflict(
   input: DiagnosisInput,
   leader: string,
   resolutions: readonly Resolution[],
 ): Finding | undefined {
   const nodeOf = ({ mac, node }: ObservedReply) =>
-    [leader, ...input.speakers].find((name) => interfacesOn(input, name).some((link) => link.mac === mac)) ?? node
+    [leader, ...input.speakers].find((name) => listNodeInterfaces(input, name).some((link) => link.mac === mac)) ?? node
   const replies = resolutions.flatMap(({ address, byBroadcast }) =>
     byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: nodeOf(reply) })),
   )
   const other = replies.find(({ node }) => node !== leader)
   if (other === undefined) return undefined
   const { address, mac, node } = other
-  const senders = unique(replies.map((one) => (one.node === undefined ? one.mac : `${one.node} (${one.mac})`)))
+  const senders = deduplicate(replies.map((one) => (one.node === undefined ? one.mac : `${one.node} (${one.mac})`)))
   return {
     effect: `is unreliable at ${address}`,
-    measured: `${protocolOf(address)} replies come from ${list(senders)}`,
+    measured: `${getNeighborProtocol(address)} replies come from ${formatList(senders)}`,
     ...(node === undefined ? otherHost(input, address, mac) : otherNode(input, address, node, leader)),
   }
 }
 
 function otherHost(input: DiagnosisInput, address: string, mac: string): Conflict {
   const neighbours = input.speakers.flatMap((node) => getObservation(input, node, "interfaces")?.neighbours ?? [])
-  const addresses = unique(neighbours.flatMap((one) => (one.mac === mac && one.address !== address ? one.address : [])))
+  const addresses = deduplicate(
+    neighbours.flatMap((one) => (one.mac === mac && one.address !== address ? one.address : [])),
+  )
   return {
     cause: "address-used-by-another-host",
     reasons: `another host answers for the address (MAC ${mac})`,
-    evidence: addresses.length === 0 ? [] : [`The nodes also know ${mac} as ${list(addresses)}.`],
+    evidence: addresses.length === 0 ? [] : [`The nodes also know ${mac} as ${formatList(addresses)}.`],
     candidates: [
       { text: "The host has the address, statically or from a DHCP range that overlaps the pool" },
       { text: "The host is a router with proxy ARP, or another load balancer" },
@@ -48,7 +50,7 @@ function otherHost(input: DiagnosisInput, address: string, mac: string): Conflic
 }
 
 function otherNode(input: DiagnosisInput, address: string, other: string, leader: string): Conflict {
-  const interfaces = interfacesOn(input, other)
+  const interfaces = listNodeInterfaces(input, other)
   const isIpv4 = !address.includes(":")
   const answersAll = isIpv4 && interfaces.some(({ arpIgnore, canAnnounce }) => canAnnounce && arpIgnore === 0)
   const owner = interfaces.find((link) => link.serviceAddresses.includes(address) && (answersAll || link.canAnnounce))
@@ -86,7 +88,10 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
       certainty: "probable",
       reasons: `${other} also answers for the address, probably because proxy_arp is on`,
       fix: [
-        { text: `Turn it off on ${other}, in conf.all too`, run: `sysctl -w ${settingOf(proxy.name, "proxy_arp")}=0` },
+        {
+          text: `Turn it off on ${other}, in conf.all too`,
+          run: `sysctl -w ${formatSysctlName(proxy.name, "proxy_arp")}=0`,
+        },
       ],
     }
   return {

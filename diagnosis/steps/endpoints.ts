@@ -2,9 +2,16 @@ import type { Finding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedEndpoint } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, notProbed, passed, getObservation, unknown } from "../checks.ts"
+import { failedCheck, notProbedCheck, passedCheck, getObservation, unknownCheck } from "../checks.ts"
 import { isSameFamily } from "../subnets.ts"
-import { addressesOf, list, plural, silentAt, unique, verb } from "../words.ts"
+import {
+  listServiceAddresses,
+  formatList,
+  pluralize,
+  describeSilentAddresses,
+  deduplicate,
+  conjugate,
+} from "../words.ts"
 
 /** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port. */
 export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan): readonly ServiceCheck[] {
@@ -13,21 +20,24 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
   return announcers.flatMap((node) => {
     const observation = getObservation(input, node, "endpoints")
-    if (observation === undefined) return notProbed(input, node, "endpoints", { node })
+    if (observation === undefined) return notProbedCheck(input, node, "endpoints", { node })
     const used = observation.endpoints.filter(
       (one) =>
         one.ready &&
         (externalTrafficPolicy !== "Local" || one.node === node) &&
-        addressesOf(input).some((address) => isSameFamily(address, one.address)),
+        listServiceAddresses(input).some((address) => isSameFamily(address, one.address)),
     )
     const checks = [...Map.groupBy(used, ({ port }) => port)].map(([port, all]) => {
       const subject = { node, protocol: "TCP", port }
       return all.every(({ outcome }) => outcome === "accepted")
-        ? passed(subject, `${all.length} of ${all.length} accept connections on port ${port}`)
-        : failed(subject, endpointFailure(input, node, port, all))
+        ? passedCheck(subject, `${all.length} of ${all.length} accept connections on port ${port}`)
+        : failedCheck(subject, endpointFailure(input, node, port, all))
     })
     if (observation.leftOut > 0)
-      return [unknown({ node }, `${plural(observation.leftOut, "endpoint port")} exceeded the probe limit`), ...checks]
+      return [
+        unknownCheck({ node }, `${pluralize(observation.leftOut, "endpoint port")} exceeded the probe limit`),
+        ...checks,
+      ]
     // Terminating endpoints may still serve. The ingress checks show whether they do.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
@@ -36,17 +46,19 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
 function endpointFailure(input: DiagnosisInput, from: string, port: number, all: readonly ObservedEndpoint[]): Finding {
   const { namespace } = input.service
   const bad = all.filter(({ outcome }) => outcome !== "accepted")
-  const names = unique(
+  const names = deduplicate(
     bad.map(({ address, node }) => `${input.pods.get(address) ?? address}${node === undefined ? "" : ` (${node})`}`),
   )
   const pod = input.pods.get(bad[0]?.address ?? "") ?? "POD"
   const isPartial = bad.length < all.length
   const common = {
-    effect: isPartial ? `is unreliable at ${list(addressesOf(input))}` : silentAt(addressesOf(input)),
+    effect: isPartial
+      ? `is unreliable at ${formatList(listServiceAddresses(input))}`
+      : describeSilentAddresses(listServiceAddresses(input)),
     measured: `${all.length - bad.length} of ${all.length} accept connections from ${from} on port ${port}`,
     fix: [],
   }
-  const nodes = unique(bad.flatMap(({ node }) => node ?? []))
+  const nodes = deduplicate(bad.flatMap(({ node }) => node ?? []))
   const policy = { text: "A NetworkPolicy blocks the traffic", run: `kubectl -n ${namespace} get networkpolicies` }
   const nodeDown = {
     text: "The node of an endpoint is down or cut off from the network",
@@ -62,7 +74,7 @@ function endpointFailure(input: DiagnosisInput, from: string, port: number, all:
       ...common,
       cause: "endpoint-node-unreachable",
       certainty: "probable",
-      reasons: `${from} reaches neither the endpoints nor the speaker on ${list(lost)}`,
+      reasons: `${from} reaches neither the endpoints nor the speaker on ${formatList(lost)}`,
       evidence: ["Kubernetes still lists these endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
@@ -75,14 +87,14 @@ function endpointFailure(input: DiagnosisInput, from: string, port: number, all:
       ...common,
       cause: "endpoints-unreachable-from-node",
       certainty: "probable",
-      reasons: `${from} cannot reach the endpoints on ${list(nodes)}, which accept local connections`,
+      reasons: `${from} cannot reach the endpoints on ${formatList(nodes)}, which accept local connections`,
       candidates: [podNetwork, policy, nodeDown],
     }
   if (bad.every(({ outcome }) => outcome === "refused"))
     return {
       ...common,
       cause: isPartial ? "some-endpoints-refuse" : "endpoints-refuse",
-      reasons: `${isPartial ? `${list(names)} ${verb(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
+      reasons: `${isPartial ? `${formatList(names)} ${conjugate(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
       candidates: [
         {
           text: "The application listens on another port than targetPort, or only on localhost",
@@ -96,7 +108,7 @@ function endpointFailure(input: DiagnosisInput, from: string, port: number, all:
     ...common,
     cause: isPartial ? "some-endpoints-silent" : "endpoints-silent",
     certainty: "probable",
-    reasons: `${list(names)} ${verb(names, "does", "do")} not answer on port ${port}`,
+    reasons: `${formatList(names)} ${conjugate(names, "does", "do")} not answer on port ${port}`,
     candidates: [
       { text: "The Pod hangs or no longer exists", run: `kubectl -n ${namespace} describe pod ${pod}` },
       policy,

@@ -1,23 +1,23 @@
-import { reachable } from "../../decisions/service-conditions.ts"
-import { recentClients } from "../client.ts"
+import { reachableCondition } from "../../decisions/service-conditions.ts"
+import { listRecentClients } from "../client.ts"
 import type { ServiceCheck } from "../diagnosis.ts"
-import { protocolOf } from "../first-line.ts"
+import { getNeighborProtocol } from "../first-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, notProbed, passed, getObservation, unknown, untestable } from "../checks.ts"
-import { attachedTo, interfacesOn, subnetOf } from "../subnets.ts"
-import { addressesOf, list, unique, usesProtocol } from "../words.ts"
-import { addressConflict } from "./conflicts.ts"
+import { failedCheck, notProbedCheck, passedCheck, getObservation, unknownCheck, untestableCheck } from "../checks.ts"
+import { findAttachedInterfaces, listNodeInterfaces, findSubnet } from "../subnets.ts"
+import { listServiceAddresses, formatList, deduplicate, usesProtocol } from "../words.ts"
+import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
 import { explainNoLayer2 } from "./unannounced/layer2.ts"
-import { reportedLoss, type Resolution, unanswered } from "./unanswered.ts"
+import { explainReportedLoss, type Resolution, explainUnansweredRequests } from "./unanswered.ts"
 
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
-export function checkFound(input: DiagnosisInput, { leader, resolvers }: ProbePlan): readonly ServiceCheck[] {
-  return addressesOf(input).flatMap((address) => {
+export function checkResolution(input: DiagnosisInput, { leader, resolvers }: ProbePlan): readonly ServiceCheck[] {
+  return listServiceAddresses(input).flatMap((address) => {
     const missing = resolvers
       .filter((node) => getObservation(input, node, "answerers") === undefined)
-      .map((node) => notProbed(input, node, "answerers", { address }))
+      .map((node) => notProbedCheck(input, node, "answerers", { address }))
     const resolutions = resolvers.flatMap((node) =>
       (getObservation(input, node, "answerers") ?? [])
         .filter((one) => one.address === address)
@@ -38,19 +38,20 @@ function checkLayer2(
   all: readonly Resolution[],
 ): readonly ServiceCheck[] {
   const subject = { address, node }
-  const protocol = protocolOf(address)
-  if (getObservation(input, node, "interfaces") === undefined) return [notProbed(input, node, "interfaces", subject)]
-  const ineligibleReason = findInterfaceProblem(input, node, address) ?? addressConflict(input, node, all)
-  if (ineligibleReason !== undefined) return [failed(subject, ineligibleReason)]
+  const protocol = getNeighborProtocol(address)
+  if (getObservation(input, node, "interfaces") === undefined)
+    return [notProbedCheck(input, node, "interfaces", subject)]
+  const ineligibleReason = findInterfaceProblem(input, node, address) ?? findAddressConflict(input, node, all)
+  if (ineligibleReason !== undefined) return [failedCheck(subject, ineligibleReason)]
 
-  const hasSubnet = attachedTo(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
+  const hasSubnet = findAttachedInterfaces(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
   const resolutions = all.filter(({ isInSubnet }) => isInSubnet === hasSubnet)
   const subnetChecks = hasSubnet ? [] : checkForeignSubnet(input, node, address)
   if (resolutions.length === 0) {
     const check =
       input.silentSpeakers.size > 0
-        ? unknown(subject, `no other speaker on the segment responded to test ${protocol}`)
-        : untestable(
+        ? unknownCheck(subject, `no other speaker on the segment responded to test ${protocol}`)
+        : untestableCheck(
             subject,
             `${protocol} (no second node on the segment)`,
             `no other node on the segment can test ${protocol}`,
@@ -66,13 +67,13 @@ function checkLayer2(
       (one) => !isAnswered(one) && (answered.length === 0 || one.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)
-      return passed(
+      return passedCheck(
         subject,
-        `${node} answers ${protocol} requests from ${list(unique(answered.map((one) => one.node)))}`,
+        `${node} answers ${protocol} requests from ${formatList(deduplicate(answered.map((one) => one.node)))}`,
       )
     const isNeeded = hasSubnet || input.announced.layer2?.interfaces !== "all" || !resolutions.some(isAnswered)
-    if (isNeeded) return failed(subject, unanswered(input, node, address, lost))
-    return unknown(
+    if (isNeeded) return failedCheck(subject, explainUnansweredRequests(input, node, address, lost))
+    return unknownCheck(
       subject,
       `${node} does not answer ${protocol} on ${name}, which may be the segment of the clients (set spec.interfaces in the L2Advertisement)`,
     )
@@ -83,38 +84,42 @@ function checkLayer2(
 /** An address outside the nodes' subnets works only if its subnet exists on the segment. A client's request proves that. */
 function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceCheck[] {
   const { layer2, bgp } = input.announced
-  if (bgp.length > 0 || recentClients(input).some((one) => one.address === address)) return []
-  const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes, and no client or router has sent an ${protocolOf(address)} request for the address recently`
-  const isIntended = interfacesOn(input, node).some(
+  if (bgp.length > 0 || listRecentClients(input).some((one) => one.address === address)) return []
+  const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes, and no client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
+  const isIntended = listNodeInterfaces(input, node).some(
     ({ name, addresses }) =>
       layer2?.interfaces !== "all" &&
       layer2?.interfaces.includes(name) &&
       addresses.every((own) => own.startsWith("fe80:")),
   )
-  return [isIntended ? untestable({ address }, "the subnet of the segment", message) : unknown({ address }, message)]
+  return [
+    isIntended
+      ? untestableCheck({ address }, "the subnet of the segment", message)
+      : unknownCheck({ address }, message),
+  ]
 }
 
 /** Hosts in the subnet of an address resolve it directly and never use a BGP route. */
 function checkBgpOnly(input: DiagnosisInput, resolution: Resolution): readonly ServiceCheck[] {
   const { address, node } = resolution
-  const subnet = subnetOf(
+  const subnet = findSubnet(
     address,
-    attachedTo(input, node, address).flatMap(({ addresses }) => addresses),
+    findAttachedInterfaces(input, node, address).flatMap(({ addresses }) => addresses),
   )?.text
-  if (subnet === undefined) return [notProbed(input, node, "interfaces", { address })]
-  if (input.client !== undefined && subnetOf(input.client, [subnet]) === undefined) return []
-  const protocol = protocolOf(address)
+  if (subnet === undefined) return [notProbedCheck(input, node, "interfaces", { address })]
+  if (input.client !== undefined && findSubnet(input.client, [subnet]) === undefined) return []
+  const protocol = getNeighborProtocol(address)
   const [reply] = resolution.byBroadcast.replies
   if (reply !== undefined)
     return [
-      unknown(
+      unknownCheck(
         { address },
         `${reply.node ?? reply.mac} answers ${protocol} for ${address}, which is announced by BGP only. It may be a proxy or an address conflict`,
       ),
     ]
   const pool = input.pool?.name ?? ""
   return [
-    failed(
+    failedCheck(
       { address },
       {
         cause: "bgp-pool-in-node-subnet",
@@ -134,11 +139,12 @@ function checkBgpOnly(input: DiagnosisInput, resolution: Resolution): readonly S
 }
 
 /** Reads the condition that speakers set when a standby node gets no ARP or NDP replies. Used when nothing was probed. */
-export function reportedBySpeakers(input: DiagnosisInput): readonly ServiceCheck[] {
-  const condition = input.service.conditions?.[reachable.type]
+export function checkSpeakerReports(input: DiagnosisInput): readonly ServiceCheck[] {
+  const condition = input.service.conditions?.[reachableCondition.type]
   const node = input.announced.layer2?.node
-  if (node === undefined || condition?.status !== reachable.status || condition.reason === "NoSession") return []
-  const addresses = addressesOf(input)
+  if (node === undefined || condition?.status !== reachableCondition.status || condition.reason === "NoSession")
+    return []
+  const addresses = listServiceAddresses(input)
   const address = addresses.find((each) => condition.message.includes(` ${each}:`)) ?? addresses[0] ?? ""
-  return [failed({ address, node }, reportedLoss(input, node, address, condition.reason))]
+  return [failedCheck({ address, node }, explainReportedLoss(input, node, address, condition.reason))]
 }

@@ -3,11 +3,26 @@ import type { Finding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { PortObservation, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, isInapplicable, notProbed, passed, getObservation, unknown, untestable } from "../checks.ts"
-import { attachedTo, interfacesOn, isSameFamily, subnetOf } from "../subnets.ts"
-import { addressesOf, list, portNames, silentAt, unique, usesProtocol } from "../words.ts"
+import {
+  failedCheck,
+  isInapplicable,
+  notProbedCheck,
+  passedCheck,
+  getObservation,
+  unknownCheck,
+  untestableCheck,
+} from "../checks.ts"
+import { findAttachedInterfaces, listNodeInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
+import {
+  listServiceAddresses,
+  formatList,
+  formatPorts,
+  describeSilentAddresses,
+  deduplicate,
+  usesProtocol,
+} from "../words.ts"
 import { isFilteredOn } from "./return-path.ts"
-import { routerProbes } from "./routes.ts"
+import { collectRouterProbes } from "./routes.ts"
 
 type Probe = PortObservation & { readonly from: string }
 
@@ -23,7 +38,7 @@ interface Path {
 /** kube-proxy applies the source ranges of each IP family separately. */
 function isAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
   const ranges = sourceRanges.filter((range) => isSameFamily(range, source))
-  return ranges.length === 0 || subnetOf(source, ranges) !== undefined
+  return ranges.length === 0 || findSubnet(source, ranges) !== undefined
 }
 
 /** Checks that `loadBalancerSourceRanges` admits the client that the user named. */
@@ -31,13 +46,13 @@ export function checkSourceRanges(input: DiagnosisInput): readonly ServiceCheck[
   const { client, sourceRanges, service } = input
   if (client === undefined || isAllowed(input, client)) return []
   return [
-    failed(
+    failedCheck(
       {},
       {
         cause: "client-not-in-source-ranges",
         effect: `does not admit ${client}`,
         reasons: "the client is outside spec.loadBalancerSourceRanges",
-        measured: `the Service admits only ${list(sourceRanges)}`,
+        measured: `the Service admits only ${formatList(sourceRanges)}`,
         fix: [
           { text: "Add the client's network", run: `kubectl -n ${service.namespace} edit service ${service.name}` },
         ],
@@ -55,7 +70,7 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
     if (probers.length === 0)
       return [
-        untestable(
+        untestableCheck(
           subject,
           "ingress on each node (no second node on its segment)",
           `no other node can probe ${node} directly`,
@@ -63,11 +78,11 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
       ]
     return probers.flatMap((from) => {
       const probes = getObservation(input, from, probeName)?.filter((one) => one.address === address)
-      if (probes === undefined) return notProbed(input, from, probeName, subject)
+      if (probes === undefined) return notProbedCheck(input, from, probeName, subject)
       return checkPath({ kind, subject, name: node, probes: probes.map((one) => ({ ...one, from })) })
     })
   }
-  const direct = addressesOf(input).flatMap((address) => {
+  const direct = listServiceAddresses(input).flatMap((address) => {
     const hasResolved = (node: string) =>
       getObservation(input, node, "answerers")?.some(
         (one) => one.address === address && one.byBroadcast.replies.length > 0,
@@ -86,7 +101,7 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
       ),
     ]
   })
-  const routed = routerProbes(input, plan).flatMap(({ address, peer, probes }) =>
+  const routed = collectRouterProbes(input, plan).flatMap(({ address, peer, probes }) =>
     checkPath({ kind: "router", subject: { address }, name: peer, probes }),
   )
   return [...direct, ...routed]
@@ -96,32 +111,36 @@ const placeOf = ({ kind, name }: Path): string => `${kind === "router" ? "throug
 
 function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceCheck {
   const subject = { ...path.subject, protocol, port }
-  const [name, place] = [portNames([subject]), placeOf(path)]
-  if (protocol !== "TCP" && protocol !== "UDP") return untestable(subject, name, `${protocol} is not probed`)
+  const [name, place] = [formatPorts([subject]), placeOf(path)]
+  if (protocol !== "TCP" && protocol !== "UDP") return untestableCheck(subject, name, `${protocol} is not probed`)
   const all = path.probes.filter((one) => one.protocol === protocol && one.port === port)
-  if (all.length === 0) return unknown(subject, `${name} was not probed ${place}`)
+  if (all.length === 0) return unknownCheck(subject, `${name} was not probed ${place}`)
   const withReason = (reason: string) =>
-    untestable(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
+    untestableCheck(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0) return withReason("the nodes have no address on the segment")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0) return withReason("loadBalancerSourceRanges excludes the nodes")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
-  if (bad !== undefined) return failed(subject, portFailure(input, path, bad))
-  if (protocol === "UDP") return untestable(subject, name, `${name} returned no error, so it is open or filtered`)
-  if (probes.length > 0) return passed(subject, `${name} accepts connections ${place}`)
-  return untestable(subject, `connections ${place}`, `${path.name} routed each probe back to its sender`)
+  if (bad !== undefined) return failedCheck(subject, portFailure(input, path, bad))
+  if (protocol === "UDP") return untestableCheck(subject, name, `${name} returned no error, so it is open or filtered`)
+  if (probes.length > 0) return passedCheck(subject, `${name} accepts connections ${place}`)
+  return untestableCheck(subject, `connections ${place}`, `${path.name} routed each probe back to its sender`)
 }
 
 function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Finding {
   const { address, protocol, port, from, outcome, unreachable } = probe
   const { namespace, name: service } = input.service
-  const [name, place] = [portNames([probe]), placeOf(path)]
+  const [name, place] = [formatPorts([probe]), placeOf(path)]
   const isRejected = outcome === "refused" || outcome === "unreachable"
   const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
   const icmp = unreachable === undefined ? "" : `, ICMP from ${unreachable.by}: ${unreachable.reason}`
-  const common = { effect: silentAt([address]), measured: `${symptom} (probed from ${from}${icmp})`, fix: [] }
+  const common = {
+    effect: describeSilentAddresses([address]),
+    measured: `${symptom} (probed from ${from}${icmp})`,
+    fix: [],
+  }
   const slices = `kubectl -n ${namespace} get endpointslices -l kubernetes.io/service-name=${service}`
   if (
     !input.backedPorts.some(
@@ -186,8 +205,8 @@ function findSegmentProblem(
   probe: Probe,
 ): Omit<Finding, "effect" | "measured"> | undefined {
   const { address, mac, source = "" } = probe
-  const nameOf = (one: string) => interfacesOn(input, node).find((link) => link.mac === one)?.name ?? one
-  const working = unique(
+  const nameOf = (one: string) => listNodeInterfaces(input, node).find((link) => link.mac === one)?.name ?? one
+  const working = deduplicate(
     probes
       .filter((one) => one.port === probe.port && one.mac !== mac && one.outcome === "accepted")
       .map((one) => nameOf(one.mac)),
@@ -197,7 +216,7 @@ function findSegmentProblem(
     const problem = isFiltered ? `the reverse path filter (rp_filter=1) drops traffic on` : "connections fail on"
     return {
       cause: "several-interfaces-answer",
-      reasons: `${node} answers on ${list([...working, nameOf(mac)])}, and ${problem} ${nameOf(mac)}`,
+      reasons: `${node} answers on ${formatList([...working, nameOf(mac)])}, and ${problem} ${nameOf(mac)}`,
       evidence: [`Clients that cache ${mac}, the MAC of ${nameOf(mac)}, get no answer. Other clients do.`],
       fix: [
         {
@@ -207,7 +226,7 @@ function findSegmentProblem(
       ],
     }
   }
-  const isAttached = [node, probe.from].some((name) => attachedTo(input, name, address).length > 0)
+  const isAttached = [node, probe.from].some((name) => findAttachedInterfaces(input, name, address).length > 0)
   if (isAttached || probes.some(({ outcome }) => outcome === "accepted")) return undefined
   return {
     cause: "pool-outside-node-subnets",

@@ -1,25 +1,25 @@
 import { ipFromNumber } from "../../protocols/ip.ts"
-import { boundsOf } from "../../protocols/ip-range.ts"
+import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { Finding } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedInterface } from "../observations.ts"
-import { attachedTo, interfacesOn, subnetOf } from "../subnets.ts"
-import { list, silentAt } from "../words.ts"
+import { findAttachedInterfaces, listNodeInterfaces, findSubnet } from "../subnets.ts"
+import { formatList, describeSilentAddresses } from "../words.ts"
 
 type InterfaceProblem = Omit<Finding, "effect" | "measured">
 
 /** Finds a reason in the announcing node's own interfaces why clients cannot resolve the address. */
 export function findInterfaceProblem(input: DiagnosisInput, node: string, address: string): Finding | undefined {
   const found = broadcastAddress(input, node, address) ?? unusableInterface(input, node, address)
-  return found && { ...found, effect: silentAt([address]), measured: found.reasons }
+  return found && { ...found, effect: describeSilentAddresses([address]), measured: found.reasons }
 }
 
 function broadcastAddress(input: DiagnosisInput, node: string, address: string): InterfaceProblem | undefined {
-  const subnet = subnetOf(
+  const subnet = findSubnet(
     address,
-    attachedTo(input, node, address).flatMap(({ addresses }) => addresses),
+    findAttachedInterfaces(input, node, address).flatMap(({ addresses }) => addresses),
   )
-  if (subnet?.family !== "ipv4" || subnet.length > 30 || ipFromNumber(boundsOf(subnet).last, "ipv4") !== address)
+  if (subnet?.family !== "ipv4" || subnet.length > 30 || ipFromNumber(getPrefixBounds(subnet).last, "ipv4") !== address)
     return undefined
   return {
     cause: "address-is-broadcast",
@@ -37,9 +37,9 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
   const names = input.announced.layer2?.interfaces ?? "all"
   const canAnswer = ({ canAnnounce, restriction }: ObservedInterface) =>
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
-  const selected = interfacesOn(input, node).filter(({ name }) => names === "all" || names.includes(name))
-  if (names !== "all" && selected.length === 0) return missingInterface(input, node, names)
-  const attached = selected.filter((link) => attachedTo(input, node, address).includes(link))
+  const selected = listNodeInterfaces(input, node).filter(({ name }) => names === "all" || names.includes(name))
+  if (names !== "all" && selected.length === 0) return describeMissingInterface(input, node, names)
+  const attached = selected.filter((link) => findAttachedInterfaces(input, node, address).includes(link))
   const needed = attached.length > 0 ? attached : selected
   const [link] = needed
   if (link === undefined || needed.some(canAnswer)) return undefined
@@ -82,13 +82,13 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
 }
 
 /** Builds the finding for an elected node that has none of the interfaces in `names`. */
-export const missingInterface = (
+export const describeMissingInterface = (
   { installNamespace }: DiagnosisInput,
   node: string,
   names: readonly string[],
 ): InterfaceProblem => ({
   cause: "interface-missing",
-  reasons: `the elected node ${node} has no usable interface ${list(names)}`,
+  reasons: `the elected node ${node} has no usable interface ${formatList(names)}`,
   evidence: ["The interface does not exist, or the speaker's configuration excludes it."],
   fix: [{ text: "Correct spec.interfaces", run: `kubectl -n ${installNamespace} edit l2advertisements` }],
   commands: [{ text: `On ${node}`, run: "ip -br link" }],

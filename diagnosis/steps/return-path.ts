@@ -1,27 +1,38 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type Client, clientOf } from "../client.ts"
+import { type DiagnosedClient, selectClient } from "../client.ts"
 import type { Finding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, isInapplicable, notProbed, passed, getObservation, unknown, untestable } from "../checks.ts"
-import { attachedTo, isSameFamily, subnetOf } from "../subnets.ts"
-import { addressesOf, list, settingOf } from "../words.ts"
+import {
+  failedCheck,
+  isInapplicable,
+  notProbedCheck,
+  passedCheck,
+  getObservation,
+  unknownCheck,
+  untestableCheck,
+} from "../checks.ts"
+import { findAttachedInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
+import { listServiceAddresses, formatList, formatSysctlName } from "../words.ts"
 
 const outsidePath = "the path from outside clients"
 
 /** Checks that each announcing node accepts the client's packets and has a route back. The kernel reports this for IPv4 only. */
 export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
-  const client = clientOf(input)
-  if (input.client !== undefined && !addressesOf(input).some((address) => isSameFamily(address, input.client ?? "")))
-    return [unknown({}, `the Service has no address in the IP family of ${input.client}`)]
+  const client = selectClient(input)
+  if (
+    input.client !== undefined &&
+    !listServiceAddresses(input).some((address) => isSameFamily(address, input.client ?? ""))
+  )
+    return [unknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
     if (isInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
     const observation = getObservation(input, node, "returnPath")
-    if (observation === undefined) return notProbed(input, node, "returnPath", { node })
+    if (observation === undefined) return notProbedCheck(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
     const missing = needed.find((probeName) => getObservation(input, node, probeName) === undefined)
-    if (missing !== undefined) return notProbed(input, node, missing, { node })
+    if (missing !== undefined) return notProbedCheck(input, node, missing, { node })
     const links = ingressLinks(input, node, observation)
     if (links.length === 0) return []
     return [
@@ -31,7 +42,7 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
   })
   const message =
     client === undefined ? "no client is known (name one with --from)" : "the path beyond the nodes cannot be probed"
-  return [...checks, untestable({}, outsidePath, message)]
+  return [...checks, untestableCheck({}, outsidePath, message)]
 }
 
 /** Selects the interfaces on which the Service's traffic arrives: those in its subnet, and those towards its routers. */
@@ -45,7 +56,9 @@ function ingressLinks(
   const routed = (getObservation(input, node, "routers") ?? []).flatMap((one) =>
     peers.includes(one.peer) ? one.interface : [],
   )
-  const attached = addressesOf(input).flatMap((address) => attachedTo(input, node, address).map(({ name }) => name))
+  const attached = listServiceAddresses(input).flatMap((address) =>
+    findAttachedInterfaces(input, node, address).map(({ name }) => name),
+  )
   const isAnnouncedOn = (name: string) =>
     layer2?.node === node &&
     (layer2.interfaces === "all" || layer2.interfaces.includes(name)) &&
@@ -54,7 +67,7 @@ function ingressLinks(
 }
 
 const routeTo = ({ sources }: IngressInterface, client: string): SourceRoute | undefined =>
-  sources.find(({ prefix }) => subnetOf(client, [prefix]) !== undefined)
+  sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if a strict reverse path filter on that interface drops packets from `source`. */
 export const isFilteredOn = (input: DiagnosisInput, node: string, name: string, source: string): boolean =>
@@ -66,22 +79,22 @@ function checkClient(
   input: DiagnosisInput,
   node: string,
   links: readonly IngressInterface[],
-  { address, origin }: Client,
+  { address, origin }: DiagnosedClient,
 ): ServiceCheck {
   if (links.some(({ sourcesLeftOut }) => sourcesLeftOut > 0))
-    return untestable({ node }, "the return path (too many routes)", `${node} has too many routes to check`)
+    return untestableCheck({ node }, "the return path (too many routes)", `${node} has too many routes to check`)
   const routes = links.flatMap((link) => {
     const route = routeTo(link, address)
     return route?.returnInterface === undefined ? [] : [{ link, route }]
   })
   const working = routes.find(({ route }) => route.accepted)
   if (working !== undefined)
-    return passed({ node }, `${node} reaches ${address}${origin} through ${working.route.returnInterface}`)
-  const effect = `does not answer ${address} at ${list(addressesOf(input))}`
+    return passedCheck({ node }, `${node} reaches ${address}${origin} through ${working.route.returnInterface}`)
+  const effect = `does not answer ${address} at ${formatList(listServiceAddresses(input))}`
   const strict = routes.find(({ link }) => link.rpFilter === 1)
   if (strict !== undefined)
-    return failed({ node }, { ...reversePathFilter(node, strict.link, strict.route, address), effect })
-  return failed(
+    return failedCheck({ node }, { ...reversePathFilter(node, strict.link, strict.route, address), effect })
+  return failedCheck(
     { node },
     {
       cause: "no-return-route",
@@ -111,13 +124,13 @@ function checkRoutedClients(
   const finding = reversePathFilter(node, link, route, route.prefix)
   if (observation.reversePathDropsNow === 0)
     return [
-      unknown(
+      unknownCheck(
         { node },
         `${finding.reasons} from ${route.prefix}. Name a client with --from to see whether it is affected`,
       ),
     ]
-  const effect = `probably does not answer some clients at ${list(addressesOf(input))}`
-  return [failed({ node }, { ...finding, effect, certainty: "probable" })]
+  const effect = `probably does not answer some clients at ${formatList(listServiceAddresses(input))}`
+  return [failedCheck({ node }, { ...finding, effect, certainty: "probable" })]
 }
 
 function reversePathFilter(
@@ -138,7 +151,7 @@ function reversePathFilter(
         run: `ip route replace ${prefix} via ROUTER dev ${name}`,
       },
       { text: `Or import that route by BGP, with the annotation ${apiGroup}/import-prefixes on the BGPPeer` },
-      { text: "Or allow asymmetric routes", run: `sysctl -w ${settingOf(name, "rp_filter")}=2` },
+      { text: "Or allow asymmetric routes", run: `sysctl -w ${formatSysctlName(name, "rp_filter")}=2` },
     ],
   }
 }

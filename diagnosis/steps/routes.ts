@@ -3,8 +3,8 @@ import type { Finding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { RouterObservation } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failed, isInapplicable, notProbed, passed, getObservation, untestable } from "../checks.ts"
-import { addressesOf, silentAt, unique, usesProtocol } from "../words.ts"
+import { failedCheck, isInapplicable, notProbedCheck, passedCheck, getObservation, untestableCheck } from "../checks.ts"
+import { listServiceAddresses, describeSilentAddresses, deduplicate, usesProtocol } from "../words.ts"
 
 /** The probes of one address that went through one router. */
 export interface RouterProbes {
@@ -17,11 +17,11 @@ const probersOf = ({ probeNames }: ProbePlan): readonly string[] =>
   [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
 /** Groups the router probes by address and by each peer that should have a route to it. */
-export function routerProbes(input: DiagnosisInput, plan: ProbePlan): readonly RouterProbes[] {
+export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): readonly RouterProbes[] {
   const { sessions = [], announced } = input
   const isDown = (node: string, peer: string) =>
     sessions.some((one) => one.node === node && one.peer === peer && one.state !== "established")
-  const peers = unique(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
+  const peers = deduplicate(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
   const all = probersOf(plan).flatMap((from) =>
     (getObservation(input, from, "routers") ?? []).map((one) => ({ ...one, from })),
   )
@@ -33,7 +33,7 @@ export function routerProbes(input: DiagnosisInput, plan: ProbePlan): readonly R
     )
     return eligible.length > 0 ? eligible : peers
   }
-  return addressesOf(input).flatMap((address) =>
+  return listServiceAddresses(input).flatMap((address) =>
     (usesProtocol(input, address, "bgp") ? peersFor(address) : []).map((peer) => ({
       address,
       peer,
@@ -46,17 +46,17 @@ export function routerProbes(input: DiagnosisInput, plan: ProbePlan): readonly R
 export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const missing = probersOf(plan)
     .filter((node) => getObservation(input, node, "routers") === undefined && !isInapplicable(input, node, "routers"))
-    .map((node) => notProbed(input, node, "routers", {}))
-  const checks = routerProbes(input, plan).map(({ address, peer, probes }) => {
+    .map((node) => notProbedCheck(input, node, "routers", {}))
+  const checks = collectRouterProbes(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
-      return passed({ address }, `${peer} forwards packets for ${address}`)
+      return passedCheck({ address }, `${peer} forwards packets for ${address}`)
     const filtered: readonly string[] = [icmpReasons.portClosed, icmpReasons.prohibited]
     const rejected = probes.find(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
-    if (rejected !== undefined) return failed({ address }, noRoute(rejected))
+    if (rejected !== undefined) return failedCheck({ address }, noRoute(rejected))
     // The ingress checks fail if a probe should have been answered.
-    return untestable({ address }, `the route on ${peer}`, `no probe confirmed the route on ${peer}`)
+    return untestableCheck({ address }, `the route on ${peer}`, `no probe confirmed the route on ${peer}`)
   })
   return [...missing, ...checks]
 }
@@ -66,7 +66,7 @@ function noRoute({ address, peer, router, unreachable }: RouterObservation): Fin
   return {
     cause: "router-has-no-route",
     certainty: isCertain ? "certain" : "probable",
-    effect: silentAt([address]),
+    effect: describeSilentAddresses([address]),
     reasons: `${peer} ${isCertain ? "has no" : "probably has no working"} route to the address, although the BGP session is up`,
     measured: `${unreachable?.by} replies with an ICMP error (${unreachable?.reason})`,
     candidates: [

@@ -3,19 +3,25 @@ import { icmpReasons } from "../../protocols/tcp/answer.ts"
 import type { Advice, Finding } from "../diagnosis.ts"
 import type { DiagnosisInput, NodeSession } from "../input.ts"
 import { getObservation } from "../checks.ts"
-import { byLastAttempt, byNotification, type ErrorCause, type SessionCause, withoutSession } from "../session-error.ts"
-import { addressesOf, plural, silentAt } from "../words.ts"
+import {
+  classifyLastAttempt,
+  classifyNotification,
+  type ErrorCause,
+  type SessionCause,
+  describeMissingSession,
+} from "../session-error.ts"
+import { listServiceAddresses, pluralize, describeSilentAddresses } from "../words.ts"
 
 type SessionFinding = SessionCause & Partial<Pick<Finding, "evidence" | "candidates" | "fix" | "commands">>
 
 /** Explains why none of the BGP sessions for the Service's routes is established. Examines only `first`. */
-export function sessionsDown(input: DiagnosisInput, first: NodeSession): Finding {
+export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): Finding {
   const { sessions = [], nowMs, installNamespace, announced } = input
   const probed = getObservation(input, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)
   const session = { ...first, ...probed }
   const { node, peer, lostMs, lastError } = session
   const edit = `kubectl -n ${installNamespace} edit bgppeer ${peer}`
-  const reported = byNotification(first) ?? byLastAttempt(first)
+  const reported = classifyNotification(first) ?? classifyLastAttempt(first)
   const finding: SessionFinding = (reported.cause === "bgp-session-down" ? byAttempts(session, edit) : undefined) ?? {
     ...reported,
     ...adviceFor(edit)[reported.cause],
@@ -25,9 +31,12 @@ export function sessionsDown(input: DiagnosisInput, first: NodeSession): Finding
     fix: [],
     commands: [{ run: `troupe status bgp ${peer}` }],
     ...finding,
-    effect: announced.layer2 === undefined ? silentAt(addressesOf(input)) : "is announced by layer 2 only",
-    measured: `0 of ${plural(sessions.length, "BGP session")} established${since}`,
-    reasons: withoutSession(session, finding),
+    effect:
+      announced.layer2 === undefined
+        ? describeSilentAddresses(listServiceAddresses(input))
+        : "is announced by layer 2 only",
+    measured: `0 of ${pluralize(sessions.length, "BGP session")} established${since}`,
+    reasons: describeMissingSession(session, finding),
     evidence: [
       ...(finding.evidence ?? []),
       ...passwordChange(session, nowMs),
@@ -40,7 +49,7 @@ export function sessionsDown(input: DiagnosisInput, first: NodeSession): Finding
 export const explainCondition = (input: DiagnosisInput, line: string): Finding => ({
   cause: "bgp-session-down",
   certainty: "probable",
-  effect: silentAt(addressesOf(input)),
+  effect: describeSilentAddresses(listServiceAddresses(input)),
   reasons: line.slice(line.indexOf(": ") + 2),
   measured: "the speakers report that no BGP session is established",
   fix: [{ text: "Show the sessions", run: "troupe status bgp" }],
@@ -129,7 +138,7 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
         )
   }
   if (plain === "refused")
-    return { ...byLastAttempt({ port, lastError: "refused" }), ...adviceFor(edit)["bgp-port-closed"] }
+    return { ...classifyLastAttempt({ port, lastError: "refused" }), ...adviceFor(edit)["bgp-port-closed"] }
   if (plain === "accepted" && hasPassword)
     return probably(
       "bgp-password-unexpected",

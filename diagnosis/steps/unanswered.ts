@@ -1,10 +1,15 @@
 import type { Advice, Finding } from "../diagnosis.ts"
-import { notAnswering, protocolOf, repliesLost, requestsLost } from "../first-line.ts"
+import {
+  summarizeSilentLeader,
+  getNeighborProtocol,
+  summarizeLostReplies,
+  summarizeLostRequests,
+} from "../first-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ResolutionObservation } from "../observations.ts"
 import { getObservation } from "../checks.ts"
-import { attachedTo } from "../subnets.ts"
-import { list, plural, silentAt, unique } from "../words.ts"
+import { findAttachedInterfaces } from "../subnets.ts"
+import { formatList, pluralize, describeSilentAddresses, deduplicate } from "../words.ts"
 
 /** One node's attempt to resolve one address on one interface. */
 export type Resolution = ResolutionObservation & { readonly node: string }
@@ -12,15 +17,15 @@ export type Resolution = ResolutionObservation & { readonly node: string }
 type Loss = Omit<Finding, "measured">
 
 /** Finds out why the announcing node did not answer these attempts. */
-export function unanswered(
+export function explainUnansweredRequests(
   input: DiagnosisInput,
   leader: string,
   address: string,
   attempts: readonly Resolution[],
 ): Finding {
-  const [protocol, effect] = [protocolOf(address), silentAt([address])]
-  const nodes = list(unique(attempts.map(({ node }) => node)))
-  const links = list(unique(attempts.map((one) => one.interface)))
+  const [protocol, effect] = [getNeighborProtocol(address), describeSilentAddresses([address])]
+  const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
+  const links = formatList(deduplicate(attempts.map((one) => one.interface)))
   const measured = `${nodes} got no ${protocol} reply on ${links}`
   const misconfigured = wrongSegment(input, leader, address, attempts)
   if (misconfigured !== undefined) return { ...misconfigured, effect, measured }
@@ -65,7 +70,7 @@ export function unanswered(
   if (counts === undefined) return { ...losses(input, leader, address).NoReply, measured, evidence }
   return {
     ...losses(input, leader, address)[received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"],
-    measured: `${leader} received ${plural(received, "request")} and sent ${plural(replied, "reply", "replies")}, and ${measured}`,
+    measured: `${leader} received ${pluralize(received, "request")} and sent ${pluralize(replied, "reply", "replies")}, and ${measured}`,
     evidence,
   }
 }
@@ -77,13 +82,13 @@ function wrongSegment(
   attempts: readonly Resolution[],
 ): Omit<Loss, "effect"> | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
-  const attached = attachedTo(input, leader, address).map(({ name }) => name)
+  const attached = findAttachedInterfaces(input, leader, address).map(({ name }) => name)
   const run = `kubectl -n ${input.installNamespace} edit l2advertisements`
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
-      reasons: `${leader} announces on ${list(names)}, but the subnet of the address is on ${list(attached)}`,
-      fix: [{ text: `Add ${list(attached)} to spec.interfaces`, run }],
+      reasons: `${leader} announces on ${formatList(names)}, but the subnet of the address is on ${formatList(attached)}`,
+      fix: [{ text: `Add ${formatList(attached)} to spec.interfaces`, run }],
     }
   if (attached.length > 0 || !attempts.some(({ isInSubnet }) => isInSubnet)) return undefined
   return {
@@ -95,7 +100,7 @@ function wrongSegment(
 }
 
 /** Turns the reason of the Service's Reachable condition into a finding. No probe has confirmed it. */
-export function reportedLoss(input: DiagnosisInput, leader: string, address: string, reason: string): Finding {
+export function explainReportedLoss(input: DiagnosisInput, leader: string, address: string, reason: string): Finding {
   const all = losses(input, leader, address)
   const loss = Object.entries(all).find(([name]) => name === reason)?.[1] ?? all.NoReply
   return { ...loss, certainty: "probable", measured: `a standby node reports that it gets no reply from ${leader}` }
@@ -108,7 +113,7 @@ const capture = (node: string, address: string): Advice => ({
 
 /** The places where an exchange can fail, by the reason of the Reachable condition. */
 function losses({ installNamespace }: DiagnosisInput, leader: string, address: string) {
-  const protocol = protocolOf(address)
+  const protocol = getNeighborProtocol(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }
   const antiSpoofing = {
     text: "Anti-spoofing in a switch, hypervisor or cloud drops the packets. See ARP inspection, forged transmits (vSphere), allowed address pairs (OpenStack) or the IP filter (Proxmox)",
@@ -122,20 +127,20 @@ function losses({ installNamespace }: DiagnosisInput, leader: string, address: s
     RequestsLost: {
       ...common,
       cause: "arp-requests-lost",
-      ...requestsLost(address, leader),
+      ...summarizeLostRequests(address, leader),
       certainty: "probable",
       candidates: [antiSpoofing, firewall, speaker],
     },
     RepliesLost: {
       ...common,
       cause: "arp-replies-lost",
-      ...repliesLost(address, leader, true),
+      ...summarizeLostReplies(address, leader, true),
       candidates: [antiSpoofing, firewall],
     },
     NotAnswering: {
       ...common,
       cause: "leader-does-not-reply",
-      ...notAnswering(address, leader),
+      ...summarizeSilentLeader(address, leader),
       fix: [
         {
           text: "Look for send errors in the speaker's log",
@@ -147,7 +152,7 @@ function losses({ installNamespace }: DiagnosisInput, leader: string, address: s
       ...common,
       cause: "arp-unanswered",
       certainty: "probable",
-      effect: silentAt([address]),
+      effect: describeSilentAddresses([address]),
       reasons: `${protocol} requests get no reply from ${leader}`,
       candidates: [antiSpoofing, firewall, speaker],
     },

@@ -3,7 +3,7 @@ import { ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
 import type { Collection } from "../client/collections.ts"
 import { type ApiFailure, isNotFound } from "../client/failure.ts"
-import { isObject, type JsonObject, listOf, objectAt } from "../client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt } from "../client/json.ts"
 import { fieldManagerQuery } from "./secret.ts"
 
 /** An object with a `caBundle` for our webhooks. */
@@ -37,11 +37,11 @@ export const caBundleTargets: readonly CaBundleTarget[] = [
     ),
     name: configurationName,
     withBundle(object, caBundle) {
-      const webhooks = listOf(object["webhooks"]).filter(isObject)
+      const webhooks = asArray(object["webhooks"]).filter(isObject)
       if (webhooks.length === 0) return undefined
       const trusting = webhooks.map((webhook) => ({
         ...webhook,
-        clientConfig: { ...objectAt(webhook, "clientConfig"), caBundle },
+        clientConfig: { ...getObjectAt(webhook, "clientConfig"), caBundle },
       }))
       return { ...object, webhooks: trusting }
     },
@@ -55,9 +55,9 @@ export const caBundleTargets: readonly CaBundleTarget[] = [
     ),
     name: definitionName,
     withBundle(object, caBundle) {
-      const spec = objectAt(object, "spec")
-      const conversion = objectAt(spec, "conversion")
-      const webhook = objectAt(conversion, "webhook")
+      const spec = getObjectAt(object, "spec")
+      const conversion = getObjectAt(spec, "conversion")
+      const webhook = getObjectAt(conversion, "webhook")
       if (!isObject(webhook["clientConfig"])) return undefined
       const clientConfig = { ...webhook["clientConfig"], caBundle }
       return { ...object, spec: { ...spec, conversion: { ...conversion, webhook: { ...webhook, clientConfig } } } }
@@ -77,7 +77,7 @@ export async function injectCaBundle(
   // A CRD's schema may contain int64 values that must survive the round trip.
   const got = await cluster.request({ verb: "get", path, resource, exact: true, signal })
   if (!got.ok) return isNotFound(got.error) ? ok("missing") : got
-  const object = objectAt(got.value)
+  const object = getObjectAt(got.value)
   const wanted = withBundle(object, Buffer.from(caCert).toString("base64"))
   if (wanted === undefined) return ok("no-webhook")
   if (isDeepStrictEqual(object, wanted)) return ok("unchanged")

@@ -2,11 +2,11 @@ import { text } from "node:stream/consumers"
 import { SecretText } from "../../config/secret-text.ts"
 import type { KeyPair } from "./certificates.ts"
 import { issueCertificates, issueSelfSigned, issueServerCertificate } from "./issue.ts"
-import type { IssuedCertificates, CertificateOrder, PlainPair } from "./order.ts"
+import type { IssuedCertificates, CertificateOrder, PemKeyPair } from "./order.ts"
 
 // Reads one certificate request from standard input, writes the certificates to standard output, and exits.
 const order = JSON.parse(await text(process.stdin)) as CertificateOrder
-const plain = ({ cert, key }: KeyPair): PlainPair => ({ cert, key: key.reveal() })
+const plain = ({ cert, key }: KeyPair): PemKeyPair => ({ cert, key: key.reveal() })
 
 async function fulfil(): Promise<IssuedCertificates> {
   switch (order.kind) {

@@ -6,19 +6,19 @@ import { SecretText } from "../../config/secret-text.ts"
 import type { Certificates, KeyPair } from "./certificates.ts"
 
 /** A key pair as it is sent over the pipes to and from the issuing process. */
-export interface PlainPair {
+export interface PemKeyPair {
   readonly cert: string
   readonly key: string
 }
 
 export type CertificateOrder =
   | { readonly kind: "ca-and-server"; readonly dnsName: string; readonly nowMs: number }
-  | { readonly kind: "server"; readonly ca: PlainPair; readonly dnsName: string; readonly nowMs: number }
+  | { readonly kind: "server"; readonly ca: PemKeyPair; readonly dnsName: string; readonly nowMs: number }
   | { readonly kind: "self-signed"; readonly nowMs: number }
 
 export interface IssuedCertificates {
-  readonly ca?: PlainPair
-  readonly server: PlainPair
+  readonly ca?: PemKeyPair
+  readonly server: PemKeyPair
 }
 
 /**
@@ -48,7 +48,7 @@ export async function orderSelfSigned(nowMs: number): Promise<KeyPair> {
   return secret((await runIssuer({ kind: "self-signed", nowMs })).server)
 }
 
-const secret = ({ cert, key }: PlainPair): KeyPair => ({ cert, key: new SecretText(key) })
+const secret = ({ cert, key }: PemKeyPair): KeyPair => ({ cert, key: new SecretText(key) })
 
 const timeoutMs = 60_000
 /** The extension is `.ts` in the sources, and `.mjs` in the image. */

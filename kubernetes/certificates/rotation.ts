@@ -1,15 +1,15 @@
 import type { Cluster } from "../client/cluster.ts"
-import { secrets } from "../client/collections.ts"
+import { secretCollection } from "../client/collections.ts"
 import { startFeed } from "../client/feed.ts"
-import { type JsonObject, objectAt } from "../client/json.ts"
-import type { Log } from "../client/log.ts"
+import { type JsonObject, getObjectAt } from "../client/json.ts"
+import type { ClientLog } from "../client/log.ts"
 import {
   toReconcileResult,
   type ReconcileResult,
   type ReconcilerCounts,
   startReconciler,
 } from "../client/reconciler.ts"
-import { realTime, type Time } from "../client/time.ts"
+import { systemClock, type ClientClock } from "../client/time.ts"
 import type { KeyPair } from "./certificates.ts"
 import { injectCaBundle, type CaBundleTarget, caBundleTargets } from "./inject.ts"
 import { ensureCertificates } from "./secret.ts"
@@ -23,8 +23,8 @@ export interface RotationOptions {
   readonly dnsName: string
   /** Called with the first server certificate and with each replacement. */
   readonly serve: (pair: KeyPair) => void
-  readonly log: Log
-  readonly time?: Time
+  readonly log: ClientLog
+  readonly time?: ClientClock
 }
 
 export interface CertificateRotator {
@@ -40,13 +40,13 @@ const queueKey = "certificates"
  * hours, and when the Secret or a CA bundle target changes.
  */
 export function rotateCertificates(options: RotationOptions): CertificateRotator {
-  const { cluster, namespace, secretName, dnsName, serve, log, time = realTime } = options
+  const { cluster, namespace, secretName, dnsName, serve, log, time = systemClock } = options
   const secret = { cluster, namespace, name: secretName, dnsName, log }
   let served: KeyPair | undefined
   const lastOutcomes = new Map<CaBundleTarget, string>()
 
   const reconciler = startReconciler({ description: "webhook certificates", workers: 1, reconcile, log, time })
-  const mine = { ...secrets(namespace), fieldSelector: `metadata.name=${secretName}` }
+  const mine = { ...secretCollection(namespace), fieldSelector: `metadata.name=${secretName}` }
   const feeds = [mine, ...caBundleTargets.map(({ collection }) => collection)].map((collection) => {
     const feed = startFeed({ cluster, collection, keep: resourceVersionOf, log, time })
     feed.listen({ changed: () => reconciler.add(queueKey) })
@@ -98,4 +98,4 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
 }
 
 /** Caches only the resourceVersion, because the content may be secret or large. */
-const resourceVersionOf = (object: JsonObject) => objectAt(object, "metadata")["resourceVersion"]
+const resourceVersionOf = (object: JsonObject) => getObjectAt(object, "metadata")["resourceVersion"]

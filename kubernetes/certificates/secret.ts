@@ -2,11 +2,11 @@ import { SecretText } from "../../config/secret-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
 import { type ApiFailure, isNotFound } from "../client/failure.ts"
-import { isObject, type JsonObject, objectAt, textOf } from "../client/json.ts"
-import type { Log } from "../client/log.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
+import type { ClientLog } from "../client/log.ts"
 import { type Certificates, type SecretFile, secretFiles } from "./certificates.ts"
 import { orderCertificates, orderServerCertificate } from "./order.ts"
-import { certificateReasonText, certificateVerdict, type Pems } from "./verdict.ts"
+import { describeCertificateReason, checkCertificates, type CertificatePems } from "./verdict.ts"
 
 export interface CertificateSecret {
   readonly cluster: Cluster
@@ -15,7 +15,7 @@ export interface CertificateSecret {
   readonly name: string
   /** The DNS name of the server certificate. */
   readonly dnsName: string
-  readonly log: Log
+  readonly log: ClientLog
 }
 
 export interface StoredCertificates {
@@ -36,13 +36,13 @@ export async function ensureCertificates(
   const got = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
   const missing = !got.ok && isNotFound(got.error)
   if (!got.ok && !missing) return got
-  const secret = got.ok ? objectAt(got.value) : undefined
+  const secret = got.ok ? getObjectAt(got.value) : undefined
   const pems = pemsOf(secret)
-  const verdict = certificateVerdict(pems, dnsName, nowMs)
+  const verdict = checkCertificates(pems, dnsName, nowMs)
   const present = certificatesOf(pems)
   if (verdict.decision === "keep") return ok({ certificates: present, hasWritten: false })
 
-  const reasons = verdict.reasons.map(certificateReasonText)
+  const reasons = verdict.reasons.map(describeCertificateReason)
   log.info("new webhook certificates", { op: "certRotation", secret: `${namespace}/${name}`, reasons })
   const certificates =
     verdict.decision === "renew-all"
@@ -58,12 +58,12 @@ export async function ensureCertificates(
   return written.ok ? ok({ certificates, hasWritten: true }) : err(written.error)
 }
 
-function pemsOf(secret: JsonObject | undefined): Pems {
-  const data = objectAt(secret, "data")
-  return Object.fromEntries(secretFiles.map((file) => [file, Buffer.from(textOf(data[file]), "base64").toString()]))
+function pemsOf(secret: JsonObject | undefined): CertificatePems {
+  const data = getObjectAt(secret, "data")
+  return Object.fromEntries(secretFiles.map((file) => [file, Buffer.from(asString(data[file]), "base64").toString()]))
 }
 
-function certificatesOf(pems: Pems): Certificates {
+function certificatesOf(pems: CertificatePems): Certificates {
   const pair = (cert: SecretFile, key: SecretFile) => ({
     cert: pems[cert] ?? "",
     key: new SecretText(pems[key] ?? ""),
@@ -94,6 +94,6 @@ function withCertificates(
     apiVersion: "v1",
     kind: "Secret",
     metadata,
-    data: { ...objectAt(secret, "data"), ...data },
+    data: { ...getObjectAt(secret, "data"), ...data },
   }
 }

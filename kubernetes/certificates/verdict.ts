@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto"
 import { dayMs, type SecretFile } from "./certificates.ts"
 
 /** PEM files by name. An empty file counts as missing. */
-export type Pems = Readonly<Partial<Record<SecretFile, string>>>
+export type CertificatePems = Readonly<Partial<Record<SecretFile, string>>>
 
 /** Which certificates must be renewed. */
 export interface CertificateVerdict {
@@ -30,7 +30,7 @@ const renewBeforeMs = 90 * dayMs
 const serverUse = "1.3.6.1.5.5.7.3.1"
 
 /** Decides whether the certificates are valid for `dnsName`. Never throws. */
-export function certificateVerdict(pems: Pems, dnsName: string, nowMs: number): CertificateVerdict {
+export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs: number): CertificateVerdict {
   const ca = read(pems, "ca.crt", "ca.key", nowMs)
   const aboutCa = [...ca.reasons]
   // An issuer must have the CA flag (RFC 5280 §4.2.1.9).
@@ -52,7 +52,7 @@ export function certificateVerdict(pems: Pems, dnsName: string, nowMs: number): 
   return { decision: "renew-all", reasons: [{ kind: "unusable-ca-key" }, ...reasons] }
 }
 
-function read(pems: Pems, certFile: CertificateFile, keyFile: "ca.key" | "tls.key", nowMs: number) {
+function read(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key" | "tls.key", nowMs: number) {
   const reasons: CertificateReason[] = []
   const parse = <T>(file: SecretFile, parser: (pem: string) => T): T | undefined => {
     const pem = pems[file] ?? ""
@@ -81,7 +81,7 @@ function signedBy(certificate: X509Certificate, ca: X509Certificate): boolean {
 }
 
 /** Formats a reason for the log. */
-export function certificateReasonText(reason: CertificateReason): string {
+export function describeCertificateReason(reason: CertificateReason): string {
   switch (reason.kind) {
     case "missing":
       return `there is no ${reason.file}`

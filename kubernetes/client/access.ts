@@ -2,8 +2,8 @@ import { createHash } from "node:crypto"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
-import { isObject, type JsonObject, objectAt, textOf, textsOf } from "./json.ts"
-import { realTime, type Time } from "./time.ts"
+import { isObject, type JsonObject, getObjectAt, asString, asStringArray } from "./json.ts"
+import { systemClock, type ClientClock } from "./time.ts"
 
 /** The result of an authorization check. `text` is safe to send to the client. */
 export type AccessResult =
@@ -15,7 +15,7 @@ export type AccessResult =
 /** The rule to enforce: the right to `get` a non-resource URL such as `/metrics`, or one user and audience. */
 export type AccessOptions = {
   readonly cluster: Cluster
-  readonly time?: Time
+  readonly time?: ClientClock
 } & (
   | { readonly nonResourceURL: string }
   /** Allows only this user, with a token for this audience. */
@@ -50,7 +50,7 @@ const timeoutMs = 5_000
  * Creates an authorizer that uses TokenReview and SubjectAccessReview. Results are cached by token hash: a minute if
  * allowed, ten seconds if denied. A flood of invalid tokens can delay new clients, but not previously authorized ones.
  */
-export function createAccessCheck({ cluster, time = realTime, ...rule }: AccessOptions): AccessCheck {
+export function createAccessCheck({ cluster, time = systemClock, ...rule }: AccessOptions): AccessCheck {
   const cache = new Map<string, { readonly access: AccessResult; readonly untilMs: number }>()
   const inFlight = new Map<string, Promise<AccessResult>>()
   let newcomers = 0
@@ -115,14 +115,14 @@ export function createAccessCheck({ cluster, time = realTime, ...rule }: AccessO
       },
     })
     if (!reviewed.ok) return unavailable("Authentication", reviewed.error)
-    const status = objectAt(reviewed.value, "status")
-    const user = objectAt(status, "user")
-    const name = textOf(user["username"])
+    const status = getObjectAt(reviewed.value, "status")
+    const user = getObjectAt(status, "user")
+    const name = asString(user["username"])
     if (status["authenticated"] !== true || name === "") {
       return { kind: "unauthenticated", text: "Unauthorized: the API server does not accept the bearer token" }
     }
     if ("audience" in rule) {
-      const isAllowed = name === rule.user && textsOf(status["audiences"]).includes(rule.audience)
+      const isAllowed = name === rule.user && asStringArray(status["audiences"]).includes(rule.audience)
       return isAllowed
         ? { kind: "allowed", user: name }
         : { kind: "forbidden", text: `Authorization denied for user ${name}` }
@@ -138,15 +138,15 @@ export function createAccessCheck({ cluster, time = realTime, ...rule }: AccessO
         kind: "SubjectAccessReview",
         spec: omitUndefined<JsonObject>({
           user: name,
-          groups: textsOf(user["groups"]),
-          uid: textOf(user["uid"]) || undefined,
+          groups: asStringArray(user["groups"]),
+          uid: asString(user["uid"]) || undefined,
           extra: isObject(user["extra"]) ? user["extra"] : undefined,
           nonResourceAttributes: { path: nonResourceURL, verb: "get" },
         }),
       },
     })
     if (!authorized.ok) return unavailable(`Authorization for user ${name}`, authorized.error)
-    if (objectAt(authorized.value, "status")["allowed"] === true) return { kind: "allowed", user: name }
+    if (getObjectAt(authorized.value, "status")["allowed"] === true) return { kind: "allowed", user: name }
     return { kind: "forbidden", text: `Authorization denied for user ${name}: may not get ${nonResourceURL}` }
   }
 

@@ -1,7 +1,7 @@
 import type { KubeConfig } from "@kubernetes/client-node"
 
 /** Formats an error from loading a kubeconfig's credentials, without revealing them. */
-export function authenticationFailure(config: KubeConfig, thrown: unknown): string {
+export function describeAuthenticationFailure(config: KubeConfig, thrown: unknown): string {
   const user = config.getCurrentUser()
   const command = textAt(user?.exec, "command")
   const { code, message, path } = details(thrown)

@@ -1,19 +1,19 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { compile } from "../../config/compile.ts"
+import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, secrets } from "./collections.ts"
+import { type Collection, secretCollection } from "./collections.ts"
 import { configurationCollections } from "./facts/configuration.ts"
-import { resourceFacts } from "./facts/resource.ts"
+import { toResourceFacts } from "./facts/resource.ts"
 import type { ApiFailure } from "./failure.ts"
 import { type Feed, startFeed } from "./feed.ts"
-import { isObject, type JsonObject, listOf, objectAt, parseJson, textOf } from "./json.ts"
-import type { Log } from "./log.ts"
-import { uidOf, versionOf } from "./metadata.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, parseJson, asString } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import { type Time, timestamp } from "./time.ts"
+import { type ClientClock, formatTimestamp } from "./time.ts"
 
 export interface ChartResourcesOptions {
   readonly cluster: Cluster
@@ -22,8 +22,8 @@ export interface ChartResourcesOptions {
   readonly secretName: string
   /** Only the leading controller writes. */
   readonly isLeader: () => boolean
-  readonly log: Log
-  readonly time: Time
+  readonly log: ClientLog
+  readonly time: ClientClock
 }
 
 interface Resource {
@@ -66,7 +66,7 @@ export class ChartResources {
       log,
       time,
     })
-    const collection = { ...secrets(namespace), fieldSelector: `metadata.name=${secretName}` }
+    const collection = { ...secretCollection(namespace), fieldSelector: `metadata.name=${secretName}` }
     this.#secret = startFeed({ cluster, collection, keep: (secret) => secret, log, time })
     this.#secret.listen({ changed: () => this.#reconciler.enqueue(secretName) })
   }
@@ -102,7 +102,7 @@ export class ChartResources {
     if (!rejections.ok) return rejections
     for (const [id, resource] of existing.value) {
       if (desired.has(id) || foreign.has(id)) continue
-      const deleted = await this.#send("delete", resource, { preconditions: { uid: uidOf(resource.object) } }, signal)
+      const deleted = await this.#send("delete", resource, { preconditions: { uid: getUid(resource.object) } }, signal)
       if (!deleted.ok) return deleted
       this.#writtenVersions.delete(id)
     }
@@ -122,25 +122,25 @@ export class ChartResources {
   }
 
   #isGenerated({ name, object }: Resource): boolean {
-    return objectAt(object, "metadata", "annotations")[generatedAnnotation] === `${this.#options.secretName}/${name}`
+    return getObjectAt(object, "metadata", "annotations")[generatedAnnotation] === `${this.#options.secretName}/${name}`
   }
 
   #parse(secret: JsonObject): Resources | undefined {
     const { secretName } = this.#options
-    const items = parseJson(Buffer.from(textOf(objectAt(secret, "data")["resources.json"]), "base64").toString())
+    const items = parseJson(Buffer.from(asString(getObjectAt(secret, "data")["resources.json"]), "base64").toString())
     if (!Array.isArray(items)) return undefined
     const resources = new Map<string, Resource>()
     for (const item of items) {
-      const { kind, name, labels, annotations, spec } = objectAt(item)
+      const { kind, name, labels, annotations, spec } = getObjectAt(item)
       const collection = Object.values(this.#collections).find((candidate) => candidate.kind === kind)
       if (collection === undefined || typeof name !== "string") return undefined
       const metadata = {
         name,
-        labels: objectAt(labels),
-        annotations: { ...objectAt(annotations), [generatedAnnotation]: `${secretName}/${name}` },
-        ownerReferences: [{ apiVersion: "v1", kind: "Secret", name: secretName, uid: uidOf(secret) }],
+        labels: getObjectAt(labels),
+        annotations: { ...getObjectAt(annotations), [generatedAnnotation]: `${secretName}/${name}` },
+        ownerReferences: [{ apiVersion: "v1", kind: "Secret", name: secretName, uid: getUid(secret) }],
       }
-      const object = { apiVersion: collection.apiVersion, kind, metadata, spec: objectAt(spec) }
+      const object = { apiVersion: collection.apiVersion, kind, metadata, spec: getObjectAt(spec) }
       resources.set(`${collection.kind} ${name}`, { collection, name, object })
     }
     return resources
@@ -152,8 +152,8 @@ export class ChartResources {
       const { path, resource, kind } = collection
       const response = await this.#options.cluster.request({ verb: "list", path, resource, signal })
       if (!response.ok) return response
-      for (const object of listOf(objectAt(response.value)["items"]).filter(isObject)) {
-        const name = textOf(objectAt(object, "metadata")["name"])
+      for (const object of asArray(getObjectAt(response.value)["items"]).filter(isObject)) {
+        const name = asString(getObjectAt(object, "metadata")["name"])
         resources.set(`${kind} ${name}`, { collection, name, object })
       }
     }
@@ -167,12 +167,16 @@ export class ChartResources {
       list,
       [...foreign, ...desired].flatMap(([id, { collection, object }]) => {
         if (collection.kind !== kind) return []
-        const facts = resourceFacts(object, kind)
+        const facts = toResourceFacts(object, kind)
         if (!facts.ok && desired.has(id)) errors.push(...facts.error.map(({ path, rule }) => `${id}: ${path} ${rule}`))
         return facts.ok ? [facts.value] : []
       }),
     ])
-    const compiled = compile({ ...Object.fromEntries(lists), nodes: [], namespaces: [] } as ConfigurationFacts)
+    const compiled = compileConfiguration({
+      ...Object.fromEntries(lists),
+      nodes: [],
+      namespaces: [],
+    } as ConfigurationFacts)
     for (const { object, other, text, transient } of compiled.ok ? [] : compiled.error)
       if (transient !== true && [object.name, other].some((name) => desired.has(`${object.kind} ${name}`)))
         errors.push(`${object.kind} ${object.name}: ${text}`)
@@ -187,12 +191,12 @@ export class ChartResources {
     signal: AbortSignal,
   ): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
     const rejections = new Map<string, string>()
-    const versionsOf = (object: unknown) => `${versionOf(secret)} ${versionOf(objectAt(object))}`
+    const versionsOf = (object: unknown) => `${getResourceVersion(secret)} ${getResourceVersion(getObjectAt(object))}`
     for (const [id, resource] of desired) {
       const current = existing.get(id)?.object
       if (this.#writtenVersions.get(id) === versionsOf(current)) continue
-      const { resourceVersion, finalizers } = objectAt(current, "metadata")
-      const metadata = { ...objectAt(resource.object, "metadata"), resourceVersion, finalizers }
+      const { resourceVersion, finalizers } = getObjectAt(current, "metadata")
+      const metadata = { ...getObjectAt(resource.object, "metadata"), resourceVersion, finalizers }
       const response = await this.#send(
         current ? "update" : "create",
         resource,
@@ -215,16 +219,16 @@ export class ChartResources {
     const { cluster, namespace, secretName, log, time } = this.#options
     const isApplied = problems.length === 0
     const message = isApplied ? "All resources of the Helm values are applied." : problems.slice(0, 10).join("\n")
-    const report = `${versionOf(secret)} ${message}`
+    const report = `${getResourceVersion(secret)} ${message}`
     if (report === this.#lastReport) return
     if (isApplied) log.info("applied the resources of the Helm values")
     else log.error("failed to apply the resources of the Helm values", { error: message })
-    const now = timestamp(time.wallMs())
+    const now = formatTimestamp(time.wallMs())
     const body = {
       apiVersion: "v1",
       kind: "Event",
       metadata: { generateName: `${secretName}-` },
-      involvedObject: { apiVersion: "v1", kind: "Secret", namespace, name: secretName, uid: uidOf(secret) },
+      involvedObject: { apiVersion: "v1", kind: "Secret", namespace, name: secretName, uid: getUid(secret) },
       type: isApplied ? "Normal" : "Warning",
       reason: isApplied ? "Applied" : "ApplyFailed",
       message,

@@ -19,43 +19,43 @@ import { createServiceReportWriter, parseServiceReport } from "./service-reports
 import {
   serviceReportCollection,
   type Collection,
-  endpointSlices,
-  namespaces,
-  nodes,
-  pods,
-  secrets,
-  services,
+  endpointSliceCollection,
+  namespaceCollection,
+  nodeCollection,
+  podCollection,
+  secretCollection,
+  serviceCollection,
   silentNodeCollection,
 } from "./collections.ts"
 import { createConfigurationStateWriter } from "./configuration-state.ts"
-import { keyOf } from "./object-cache.ts"
+import { getCacheKey } from "./object-cache.ts"
 import { type EventCounts, createEventRecorder } from "./events.ts"
-import { namespaceFacts, nodeFacts, speakerPodFacts } from "./facts/cluster.ts"
+import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "./facts/cluster.ts"
 import {
   configurationCollections,
-  configurationFacts,
-  keepResource,
+  toConfigurationFacts,
+  createResourceReader,
   type ResourceFeeds,
 } from "./facts/configuration.ts"
-import { sliceFacts } from "./facts/endpoints.ts"
-import { keepSecret } from "./facts/secret.ts"
-import { serviceFacts } from "./facts/service.ts"
+import { toSliceFacts } from "./facts/endpoints.ts"
+import { createSecretReader } from "./facts/secret.ts"
+import { toServiceFacts } from "./facts/service.ts"
 import { watchBgpExtras } from "./extras.ts"
-import { frrK8sHost } from "./frr-k8s.ts"
+import { createFrrK8sHost } from "./frr-k8s.ts"
 import { type Feed, type FeedOptions, startFeed } from "./feed.ts"
-import { type JsonObject, objectAt, textOf } from "./json.ts"
-import type { Log } from "./log.ts"
-import { ownPod } from "./own-pod.ts"
+import { type JsonObject, getObjectAt, asString } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { createOwnPod } from "./own-pod.ts"
 import { type FencedService, createPodReadinessWriter } from "./pod-readiness.ts"
-import { poolStatusWriter } from "./pool-status.ts"
+import { createPoolStatusWriter } from "./pool-status.ts"
 import type { ReconcilerCounts } from "./reconciler.ts"
 import { createServiceConditionWriter } from "./service-conditions.ts"
 import { createServiceStatusWriter } from "./service-statuses.ts"
 import { createSessionStateWriter } from "./session-states.ts"
 import { parseSilentNodeReport, createSilentNodeReportWriter } from "./silent-node-reports.ts"
-import { statusWriter } from "./status-write.ts"
-import { realTime, type Time } from "./time.ts"
-import { endpointsTopic, objectTopic, type Topic, wholeSetTopic } from "./topics.ts"
+import { createStatusWriter } from "./status-write.ts"
+import { systemClock, type ClientClock } from "./time.ts"
+import { createEndpointsTopic, createObjectTopic, type Topic, createWholeSetTopic } from "./topics.ts"
 import { joinTopics } from "./watch.ts"
 
 export interface ClusterApiOptions {
@@ -67,8 +67,8 @@ export interface ClusterApiOptions {
   readonly readExtras?: (text: string) => void
   /** A speaker writes no Services, and gets only LoadBalancer Services and their endpoints. That saves memory. */
   readonly isSpeaker?: boolean
-  readonly log: Log
-  readonly time?: Time
+  readonly log: ClientLog
+  readonly time?: ClientClock
 }
 
 export interface KubernetesClusterApi extends ClusterApi {
@@ -105,20 +105,20 @@ interface CachedService extends FencedService {
  * Implements `ClusterApi` on an API server. Each collection is watched once, from its first use until `stop`. A
  * restarted actor is served from the cache.
  */
-export function kubernetesClusterApi(
+export function createClusterApi(
   cluster: Cluster,
-  { namespace, podName, readExtras, isSpeaker = false, log, time = realTime }: ClusterApiOptions,
+  { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock }: ClusterApiOptions,
 ): KubernetesClusterApi {
   const feeds: { stop(): Promise<void> }[] = []
   const events = createEventRecorder(cluster, time)
   const knownService = (key: string) => started.service?.values.get(key)?.object
   const knownServices = () => started.service?.values ?? new Map<string, CachedService>()
-  const writer = statusWriter(cluster, time, knownService)
+  const writer = createStatusWriter(cluster, time, knownService)
   const started: { service?: Feed<CachedService> } = {}
   const topics = new Map<string, Topic>()
-  const getOwnPod = ownPod(cluster, namespace, podName, log)
+  const getOwnPod = createOwnPod(cluster, namespace, podName, log)
   const writing = { cluster, namespace, ownPod: getOwnPod, feed, log, time }
-  const poolStatuses = poolStatusWriter(cluster, namespace, log, time)
+  const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
   const states = createConfigurationStateWriter({
     ...writing,
     follow: (collection, changed) => feed(collection, reconciledFields).listen({ changed }),
@@ -142,38 +142,39 @@ export function kubernetesClusterApi(
   }
 
   const serviceTopic = () => {
-    const feeding = feed<CachedService>(services, (object, previous) => {
-      const isLoadBalancer = objectAt(object, "spec")["type"] === "LoadBalancer"
+    const feeding = feed<CachedService>(serviceCollection, (object, previous) => {
+      const isLoadBalancer = getObjectAt(object, "spec")["type"] === "LoadBalancer"
       // A Service whose type changes is still delivered, so that it does not look deleted.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
-      const facts = serviceFacts(object)
+      const facts = toServiceFacts(object)
       const isWritten =
-        !isSpeaker && (isLoadBalancer || "conditions" in objectAt(object, "status") || previous?.object !== undefined)
-      const publishNotReadyAddresses = objectAt(object, "spec")["publishNotReadyAddresses"] === true
+        !isSpeaker &&
+        (isLoadBalancer || "conditions" in getObjectAt(object, "status") || previous?.object !== undefined)
+      const publishNotReadyAddresses = getObjectAt(object, "spec")["publishNotReadyAddresses"] === true
       return { object: isWritten ? object : undefined, facts, publishNotReadyAddresses }
     })
     started.service = feeding
     feeding.listen({ changed: (key, service) => writer.observe(key, service?.object) })
-    return objectTopic(feeding, (key, service) => (on) => on.service?.(key, service?.facts))
+    return createObjectTopic(feeding, (key, service) => (on) => on.service?.(key, service?.facts))
   }
 
   const sliceTopic = () =>
-    endpointsTopic(
-      feed(endpointSlices, (object) => {
-        const facts = sliceFacts(object)
+    createEndpointsTopic(
+      feed(endpointSliceCollection, (object) => {
+        const facts = toSliceFacts(object)
         if (facts === undefined)
-          log.error(`EndpointSlice ${keyOf(object)} has no label kubernetes.io/service-name and is ignored`)
+          log.error(`EndpointSlice ${getCacheKey(object)} has no label kubernetes.io/service-name and is ignored`)
         return facts
       }),
       isSpeaker ? started.service : undefined,
     )
 
-  const nodeFeed = once(() => feed(nodes, nodeFacts))
+  const nodeFeed = once(() => feed(nodeCollection, toNodeFacts))
 
   const resourceFeeds = once(() => {
     const collections = Object.entries(configurationCollections(namespace))
     const feeds = collections.map(([name, collection]) => {
-      const keep = keepResource(collection, log)
+      const keep = createResourceReader(collection, log)
       // Pools are checked for edits of their status.
       const watched: typeof keep = (object, previous) => {
         if (name === "pools") poolStatuses.observe(object)
@@ -183,21 +184,21 @@ export function kubernetesClusterApi(
     })
     return Object.fromEntries(feeds) as ResourceFeeds
   })
-  const namespaceFeed = once(() => feed(namespaces, namespaceFacts))
+  const namespaceFeed = once(() => feed(namespaceCollection, toNamespaceFacts))
   const secretFeed = once(() => {
     // Only the speaker reads Secrets, and only the speaker needs `bgpextras`.
     feeds.push(watchBgpExtras({ cluster, namespace, log, time, read: readExtras }))
-    return feed(secrets(namespace), keepSecret())
+    return feed(secretCollection(namespace), createSecretReader())
   })
 
   const configurationTopic = (withSecrets: boolean) => {
     const resources = resourceFeeds()
     const secretsToo = withSecrets ? secretFeed() : undefined
     const others = [nodeFeed(), namespaceFeed(), ...(secretsToo ? [secretsToo] : [])]
-    return wholeSetTopic(
+    return createWholeSetTopic(
       [...Object.values(resources), ...others],
       () => {
-        const facts = configurationFacts(resources, nodeFeed(), namespaceFeed(), secretsToo)
+        const facts = toConfigurationFacts(resources, nodeFeed(), namespaceFeed(), secretsToo)
         return (on) => on.configuration?.(facts)
       },
       time,
@@ -211,7 +212,7 @@ export function kubernetesClusterApi(
     deliver: (on: ClusterHandlers, all: readonly T[]) => void,
   ) => {
     const objects = feed(collection, keep)
-    return wholeSetTopic(
+    return createWholeSetTopic(
       [objects],
       () => {
         const all = [...objects.values.values()]
@@ -221,7 +222,7 @@ export function kubernetesClusterApi(
     )
   }
   const podTopic = (labelSelector: string) =>
-    allOf(pods(namespace, labelSelector), speakerPodFacts, (on, all) => on.speakerPods?.(all))
+    allOf(podCollection(namespace, labelSelector), toSpeakerPodFacts, (on, all) => on.speakerPods?.(all))
   const reportTopic = () =>
     allOf(serviceReportCollection(namespace), parseServiceReport, (on, all) => on.serviceReports?.(all))
   const silentNodeTopic = () =>
@@ -230,7 +231,7 @@ export function kubernetesClusterApi(
   async function kubeletRenewed(node: string): Promise<string | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`
     const response = await cluster.request({ verb: "get", path, resource: "leases", timeoutMs: 2_000 })
-    return response.ok ? textOf(objectAt(objectAt(response.value), "spec")["renewTime"]) : undefined
+    return response.ok ? asString(getObjectAt(getObjectAt(response.value), "spec")["renewTime"]) : undefined
   }
 
   function topic(name: string, start: () => Topic): Topic {
@@ -246,7 +247,9 @@ export function kubernetesClusterApi(
     return [
       ...(services ? [topic("services", serviceTopic)] : []),
       ...(endpoints ? [topic("endpoints", sliceTopic)] : []),
-      ...(nodes ? [topic("nodes", () => objectTopic(nodeFeed(), (name, node) => (on) => on.node?.(name, node)))] : []),
+      ...(nodes
+        ? [topic("nodes", () => createObjectTopic(nodeFeed(), (name, node) => (on) => on.node?.(name, node)))]
+        : []),
       ...(configuration ? [topic(configured, () => configurationTopic(passwordSecrets))] : []),
       ...(serviceReports ? [topic("service reports", reportTopic)] : []),
       ...(silentNodes ? [topic("silent nodes", silentNodeTopic)] : []),
@@ -287,7 +290,7 @@ export function kubernetesClusterApi(
       "services/status": conditions.reconciler.counts(),
     }),
     frrK8s(at) {
-      const host = frrK8sHost({ ...at, cluster, feed, log, time })
+      const host = createFrrK8sHost({ ...at, cluster, feed, log, time })
       feeds.push(host.reconciler)
       return host
     },
@@ -300,7 +303,7 @@ export function kubernetesClusterApi(
 
 /** Returns the fields that the reconciler repairs, without those that change on every write. */
 function reconciledFields(object: JsonObject): JsonObject {
-  const { labels, ownerReferences, uid } = objectAt(object, "metadata")
+  const { labels, ownerReferences, uid } = getObjectAt(object, "metadata")
   return { labels, ownerReferences, uid, status: object["status"] }
 }
 

@@ -3,13 +3,13 @@ import { createGunzip } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type RequestCounter, requestCounters } from "./counters.ts"
 import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
-import { type ApiFailure, responseFailure, transportFailure, unreachable } from "./failure.ts"
+import { type ApiFailure, toResponseFailure, toTransportFailure, toUnreachableFailure } from "./failure.ts"
 import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
 import { parseJson } from "./json.ts"
 import type { Login, PodPort } from "./login.ts"
-import type { Time } from "./time.ts"
-import { methods, type Verb } from "./verbs.ts"
+import type { ClientClock } from "./time.ts"
+import { httpMethodsByVerb, type Verb } from "./verbs.ts"
 
 /** An authenticated client for one API server. */
 export interface Cluster {
@@ -51,7 +51,7 @@ export interface ApiRequest {
 const maxBodyBytes = 256 * 1024 * 1024
 
 /** Creates a client, which connects on its first request. */
-export function connectCluster(login: Login, time: Time): Cluster {
+export function connectCluster(login: Login, time: ClientClock): Cluster {
   const { server, context, namespace } = login
   const connections = createConnectionPool(time)
   const counters = requestCounters()
@@ -61,7 +61,7 @@ export function connectCluster(login: Login, time: Time): Cluster {
     try {
       credentials = await login.credentials()
     } catch (thrown) {
-      return err(unreachable(login.failure(thrown)))
+      return err(toUnreachableFailure(login.failure(thrown)))
     }
     const startMs = time.monotonicMs()
     const count = (code: string) =>
@@ -72,10 +72,10 @@ export function connectCluster(login: Login, time: Time): Cluster {
       const body = decompress(response)
       count(String(status))
       if (status < 300) return ok(body)
-      return err(responseFailure(status, await readText(body), headers["retry-after"]))
+      return err(toResponseFailure(status, await readText(body), headers["retry-after"]))
     } catch (thrown) {
       count("unreachable")
-      return err(transportFailure(server, thrown))
+      return err(toTransportFailure(server, thrown))
     }
   }
 
@@ -91,9 +91,9 @@ export function connectCluster(login: Login, time: Time): Cluster {
     const result = await run(AbortSignal.any(signals))
     cancel()
     if (result.ok || result.error.kind === "refused") return result
-    if (request.signal?.aborted === true) return err(unreachable("stopped"))
+    if (request.signal?.aborted === true) return err(toUnreachableFailure("stopped"))
     if (!timeout.signal.aborted) return result
-    return err(unreachable(`${server} did not answer within ${Math.ceil(timeoutMs / 1000)} s`))
+    return err(toUnreachableFailure(`${server} did not answer within ${Math.ceil(timeoutMs / 1000)} s`))
   }
 
   return {
@@ -106,9 +106,9 @@ export function connectCluster(login: Login, time: Time): Cluster {
         if (!response.ok) return response
         try {
           const body = (request.exact ? parseExactJson : parseJson)(await readText(response.value))
-          return body === undefined ? err(unreachable(`${server} returned invalid JSON`)) : ok(body)
+          return body === undefined ? err(toUnreachableFailure(`${server} returned invalid JSON`)) : ok(body)
         } catch (thrown) {
-          return err(transportFailure(server, thrown))
+          return err(toTransportFailure(server, thrown))
         }
       }),
     open: (request) => withTimeout(request, (signal) => send(request, signal)),
@@ -128,7 +128,7 @@ function httpRequest(server: string, request: ApiRequest, signal: AbortSignal): 
   const type = { "Content-Type": request.contentType ?? "application/json" }
   return {
     url: `${server}${request.path}${query.size > 0 ? `?${query.toString()}` : ""}`,
-    method: methods[request.verb],
+    method: httpMethodsByVerb[request.verb],
     headers: request.body === undefined ? headers : { ...headers, ...type },
     body: request.body === undefined ? undefined : stringifyExactJson(request.body),
     signal,

@@ -20,16 +20,16 @@ const core = (resource: string, kind: string, namespace?: string): Collection =>
   apiVersion: "v1",
 })
 
-export const services = core("services", "Service")
-export const nodes = core("nodes", "Node")
-export const namespaces = core("namespaces", "Namespace")
-export const pods = (namespace: string, labelSelector: string): Collection => ({
+export const serviceCollection = core("services", "Service")
+export const nodeCollection = core("nodes", "Node")
+export const namespaceCollection = core("namespaces", "Namespace")
+export const podCollection = (namespace: string, labelSelector: string): Collection => ({
   ...core("pods", "Pod", namespace),
   labelSelector,
 })
 
-export const secrets = (namespace: string): Collection => core("secrets", "Secret", namespace)
-export const configMaps = (namespace: string): Collection => core("configmaps", "ConfigMap", namespace)
+export const secretCollection = (namespace: string): Collection => core("secrets", "Secret", namespace)
+export const configMapCollection = (namespace: string): Collection => core("configmaps", "ConfigMap", namespace)
 
 /** Returns the collection of a resource in all namespaces, or of a cluster-scoped one. */
 export const clusterWide = (apiVersion: string, resource: string, kind: string): Collection => ({
@@ -47,7 +47,7 @@ export const customResourceDefinitions = clusterWide(
   "CustomResourceDefinition",
 )
 
-export const endpointSlices: Collection = {
+export const endpointSliceCollection: Collection = {
   path: "/apis/discovery.k8s.io/v1/endpointslices",
   resource: "endpointslices",
   kind: "EndpointSlice",
@@ -92,7 +92,7 @@ const ofFrrK8s = (resource: string, kind: string, namespace?: string): Collectio
   installedBy: "frr-k8s",
 })
 
-export const frrK8s = {
+export const frrK8sCollections = {
   configurations: (namespace: string) => ofFrrK8s("frrconfigurations", "FRRConfiguration", namespace),
   sessionStates: (namespace: string) => ofFrrK8s("bgpsessionstates", "BGPSessionState", namespace),
   nodeStates: ofFrrK8s("frrnodestates", "FRRNodeState"),

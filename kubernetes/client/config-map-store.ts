@@ -2,32 +2,32 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, configMaps } from "./collections.ts"
+import { type Collection, configMapCollection } from "./collections.ts"
 import { startFeed } from "./feed.ts"
-import { type JsonObject, objectAt, textMap, textOf, listOf } from "./json.ts"
-import type { Log } from "./log.ts"
-import { realTime } from "./time.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString, asArray } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { systemClock } from "./time.ts"
 
 const timeoutMs = 4_000
 const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
 
 /** The ConfigMaps that were created through a `ConfigMapStore`. */
 export const controllerConfigMaps = (namespace: string): Collection => ({
-  ...configMaps(namespace),
+  ...configMapCollection(namespace),
   labelSelector: `${labelName}=${labelValue}`,
 })
 
 const toStored = (object: unknown): StoredConfigMap => ({
-  resourceVersion: textOf(objectAt(object, "metadata")["resourceVersion"]),
-  data: textMap(objectAt(object)["data"]),
+  resourceVersion: asString(getObjectAt(object, "metadata")["resourceVersion"]),
+  data: asStringMap(getObjectAt(object)["data"]),
 })
 
 /**
  * Opens the ConfigMap `namespace/name`. Every request names the object, also the one that creates it (server-side
  * apply), so RBAC can restrict access with `resourceNames`.
  */
-export function openConfigMapStore(cluster: Cluster, namespace: string, name: string, log: Log): ConfigMapStore {
-  const collection = { ...configMaps(namespace), fieldSelector: `metadata.name=${name}` }
+export function openConfigMapStore(cluster: Cluster, namespace: string, name: string, log: ClientLog): ConfigMapStore {
+  const collection = { ...configMapCollection(namespace), fieldSelector: `metadata.name=${name}` }
   const { path, resource, apiVersion, kind, fieldSelector } = collection
 
   async function write(request: Pick<ApiRequest, "query" | "contentType" | "body">) {
@@ -39,7 +39,9 @@ export function openConfigMapStore(cluster: Cluster, namespace: string, name: st
   return {
     async read() {
       const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector }, timeoutMs })
-      return response.ok ? ok(listOf(objectAt(response.value)["items"]).map(toStored)[0]) : err(response.error.message)
+      return response.ok
+        ? ok(asArray(getObjectAt(response.value)["items"]).map(toStored)[0])
+        : err(response.error.message)
     },
     apply(data, resourceVersion) {
       const labels = { [labelName]: labelValue }
@@ -56,7 +58,7 @@ export function openConfigMapStore(cluster: Cluster, namespace: string, name: st
     },
     patch: (data) => write({ contentType: "application/merge-patch+json", body: { data } }),
     watch(onChange) {
-      const feed = startFeed({ cluster, collection, keep: toStored, log, time: realTime })
+      const feed = startFeed({ cluster, collection, keep: toStored, log, time: systemClock })
       feed.listen({ changed: (_, stored) => onChange(stored) })
       return feed
     },

@@ -4,12 +4,12 @@ import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, metallbCollection } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
-import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "./json.ts"
-import type { Log } from "./log.ts"
-import { ownedBy, type OwnerReference, uidOf, versionOf } from "./metadata.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 import type { OwnPod } from "./own-pod.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import { type Time, timestamp } from "./time.ts"
+import { type ClientClock, formatTimestamp } from "./time.ts"
 
 /**
  * Condition types and field managers. They match MetalLB's, so either program can take over the object. Only `frr` is
@@ -36,8 +36,8 @@ export interface ConfigurationStateOptions {
   readonly ownPod: OwnPod
   /** Watches the object, and calls `changed` on each change. */
   readonly follow: (collection: Collection, changed: () => void) => void
-  readonly log: Log
-  readonly time: Time
+  readonly log: ClientLog
+  readonly time: ClientClock
 }
 
 /** Reconciles this daemon's ConfigurationState: existence, owner, conditions and overall result. */
@@ -63,7 +63,7 @@ export function createConfigurationStateWriter({
       const response = await cluster.request({ ...request, signal })
       if (!response.ok) return response
       hasWritten ||= request.verb !== "get"
-      return ok(objectAt(response.value))
+      return ok(getObjectAt(response.value))
     }
     const steps = [ensureExists, ensureMetadata, applyConditions, updateSummary]
     let object: JsonObject = {}
@@ -91,7 +91,7 @@ export function createConfigurationStateWriter({
       name,
       namespace,
       labels: desired.labels,
-      ownerReferences: ownedBy([], owner.value),
+      ownerReferences: withOwnerReference([], owner.value),
     })
     return send({ verb: "create", path, resource, body: { apiVersion, kind, metadata } })
   }
@@ -104,7 +104,7 @@ export function createConfigurationStateWriter({
     if (!owner.ok) return owner
     const patch = metadataPatch(object, desired, owner.value)
     if (patch === undefined) return ok(object)
-    const metadata = { ...patch, uid: uidOf(object), resourceVersion: versionOf(object) }
+    const metadata = { ...patch, uid: getUid(object), resourceVersion: getResourceVersion(object) }
     return send({ verb: "patch", path: `${path}/${name}`, resource, contentType: mergePatch, body: { metadata } })
   }
 
@@ -136,15 +136,15 @@ export function createConfigurationStateWriter({
 
   async function updateSummary({ name, send }: Round, object: JsonObject): Promise<Result<JsonObject, ApiFailure>> {
     const { result, errorSummary } = summarizeConditions(conditionsOf(object))
-    const status = objectAt(object, "status")
-    if (status["result"] === result && textOf(status["errorSummary"]) === errorSummary) return ok(object)
+    const status = getObjectAt(object, "status")
+    if (status["result"] === result && asString(status["errorSummary"]) === errorSummary) return ok(object)
     return send({
       verb: "patch",
       path: `${path}/${name}/status`,
       resource: `${resource}/status`,
       contentType: mergePatch,
       body: {
-        metadata: { uid: uidOf(object), resourceVersion: versionOf(object) },
+        metadata: { uid: getUid(object), resourceVersion: getResourceVersion(object) },
         status: { result, errorSummary: errorSummary === "" ? null : errorSummary },
       },
     })
@@ -164,7 +164,7 @@ export function createConfigurationStateWriter({
   return {
     reconciler,
     report({ component, nodeName = "", condition, source }: ConfigurationReport): void {
-      const reports = { condition, reported: timestamp(time.wallMs()) }
+      const reports = { condition, reported: formatTimestamp(time.wallMs()) }
       keep(component, nodeName, new Map([[source ?? component, reports]]))
     },
     /** Maintains the controller's object without adding a condition. */
@@ -180,17 +180,17 @@ export function createConfigurationStateWriter({
 
 const mergePatch = "application/merge-patch+json"
 
-const conditionsOf = (object: JsonObject) => listOf(objectAt(object, "status")["conditions"]).filter(isObject)
+const conditionsOf = (object: JsonObject) => asArray(getObjectAt(object, "status")["conditions"]).filter(isObject)
 
 function metadataPatch(
   object: JsonObject,
   { labels }: DesiredState,
   owner: OwnerReference | undefined,
 ): JsonObject | undefined {
-  const metadata = objectAt(object, "metadata")
-  const present = textMap(metadata["labels"])
+  const metadata = getObjectAt(object, "metadata")
+  const present = asStringMap(metadata["labels"])
   const labelled = Object.entries(labels).every(([name, value]) => present[name] === value)
-  const ownerReferences = ownedBy(metadata["ownerReferences"], owner)
+  const ownerReferences = withOwnerReference(metadata["ownerReferences"], owner)
   if (labelled && ownerReferences === undefined) return undefined
   return omitUndefined({ labels, ownerReferences })
 }
@@ -203,5 +203,5 @@ export function summarizeConditions(conditions: readonly JsonObject[]): {
   if (conditions.length === 0) return { result: "Unknown", errorSummary: "" }
   const wrong = conditions.filter(({ status, reason }) => status === "False" && reason === "ConfigurationError")
   if (wrong.length === 0) return { result: "Valid", errorSummary: "" }
-  return { result: "Invalid", errorSummary: wrong.map(({ message }) => textOf(message)).join("\n") }
+  return { result: "Invalid", errorSummary: wrong.map(({ message }) => asString(message)).join("\n") }
 }

@@ -3,7 +3,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
-import { objectAt, textOf } from "./json.ts"
+import { getObjectAt, asString } from "./json.ts"
 
 /** The audience of tokens for capture and probes. Only speakers accept it. */
 export const debugAudience = `${apiGroup}/debug`
@@ -20,6 +20,6 @@ export async function requestDebugToken(
     resource: "serviceaccounts/token",
     body: { apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest", spec },
   })
-  if (response.ok) return ok(textOf(objectAt(response.value, "status")["token"]))
+  if (response.ok) return ok(asString(getObjectAt(response.value, "status")["token"]))
   return err(`Capture and probes need a token of the ServiceAccount ${namespace}/default: ${response.error.message}`)
 }

@@ -4,7 +4,7 @@ import path from "node:path"
 
 const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 
-export const homeConfig = (): string => path.join(homedir(), ".kube", "config")
+export const getHomeKubeconfigPath = (): string => path.join(homedir(), ".kube", "config")
 
 /**
  * Finds the default configuration: the files of `$KUBECONFIG`, the Pod's ServiceAccount, or `~/.kube/config`. `root` is
@@ -18,5 +18,5 @@ export function findDefaultConfig(root = ""): readonly string[] | "pod" | undefi
     return present.length > 0 ? present : named.slice(0, 1)
   }
   if (process.env["KUBERNETES_SERVICE_HOST"] !== undefined && existsSync(`${root}${serviceAccount}`)) return "pod"
-  return existsSync(homeConfig()) ? [homeConfig()] : undefined
+  return existsSync(getHomeKubeconfigPath()) ? [getHomeKubeconfigPath()] : undefined
 }

@@ -2,7 +2,7 @@ import { isIP } from "node:net"
 import { setImmediate } from "node:timers/promises"
 import tls, { type TLSSocket } from "node:tls"
 import type { ClientTls } from "./exchange.ts"
-import { pause, type Time } from "./time.ts"
+import { sleep, type ClientClock } from "./time.ts"
 
 const timeoutMs = 30_000
 /** Delays between attempts while no SYN is answered. kube-proxy picks an API server for each attempt, and may pick a dead one. */
@@ -14,7 +14,12 @@ const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
  * Opens a TLS connection to an API server. Staggered attempts run side by side, and the first handshake wins (as in RFC 8305 §5).
  * Rejects with the system's error when all started attempts have failed, after 30 s, or when `signal` aborts.
  */
-export async function dial(server: URL, options: ClientTls, time: Time, signal: AbortSignal): Promise<TLSSocket> {
+export async function dial(
+  server: URL,
+  options: ClientTls,
+  time: ClientClock,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
   signal.throwIfAborted()
   const host = server.hostname.replace(/^\[(.*)\]$/, "$1")
   const pending = new Set<TLSSocket>()
@@ -60,11 +65,11 @@ export async function dial(server: URL, options: ClientTls, time: Time, signal: 
 }
 
 /** Runs after each pause, and returns a cancel function. Pending I/O is read first, so a stalled process does not dial needlessly. */
-function repeat(pausesMs: readonly number[], run: () => void, time: Time): () => void {
+function repeat(pausesMs: readonly number[], run: () => void, time: ClientClock): () => void {
   const cancelled = new AbortController()
   void (async () => {
     for (const pauseMs of pausesMs) {
-      await pause(time, pauseMs, cancelled.signal)
+      await sleep(time, pauseMs, cancelled.signal)
       await setImmediate()
       if (cancelled.signal.aborted) return
       run()

@@ -1,6 +1,6 @@
 import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type JsonObject, listOf, objectAt, textOf } from "./json.ts"
-import { uidOf } from "./metadata.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
+import { getUid } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 
 const resource = "endpointslices"
@@ -24,21 +24,21 @@ export async function setEndpointReadiness(
   update: EndpointUpdate,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  const namespaces = new Set(update.pods.map((pod) => textOf(objectAt(pod, "metadata")["namespace"])))
-  const podUids = new Set(update.pods.map(uidOf))
+  const namespaces = new Set(update.pods.map((pod) => asString(getObjectAt(pod, "metadata")["namespace"])))
+  const podUids = new Set(update.pods.map(getUid))
   const patches: ApiRequest[] = []
   for (const namespace of namespaces) {
     const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/${resource}`
     const query = { labelSelector, resourceVersion: 0 }
     const listed = await cluster.request({ verb: "list", path, resource, query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
-    for (const slice of listOf(objectAt(listed.value)["items"])) {
-      const { name, labels } = objectAt(slice, "metadata")
-      const service = `${namespace}/${textOf(objectAt(labels)["kubernetes.io/service-name"])}`
-      const body = update.followsReadiness(service) ? patchFor(objectAt(slice), podUids, update.isReady) : []
+    for (const slice of asArray(getObjectAt(listed.value)["items"])) {
+      const { name, labels } = getObjectAt(slice, "metadata")
+      const service = `${namespace}/${asString(getObjectAt(labels)["kubernetes.io/service-name"])}`
+      const body = update.followsReadiness(service) ? patchFor(getObjectAt(slice), podUids, update.isReady) : []
       const contentType = "application/json-patch+json"
       if (body.length > 0)
-        patches.push({ verb: "patch", path: `${path}/${textOf(name)}`, resource, contentType, body, signal })
+        patches.push({ verb: "patch", path: `${path}/${asString(name)}`, resource, contentType, body, signal })
     }
   }
   for (let i = 0; i < patches.length; i += maxParallelWrites) {
@@ -52,9 +52,9 @@ export async function setEndpointReadiness(
 
 /** Builds a JSON Patch (RFC 6902). Unlike an update, it does not conflict with another writer of the same values. */
 function patchFor(slice: JsonObject, podUids: ReadonlySet<string>, isReady: boolean): readonly JsonObject[] {
-  return listOf(slice["endpoints"]).flatMap((endpoint, index) => {
-    const uid = textOf(objectAt(endpoint, "targetRef")["uid"])
-    const { serving, terminating } = objectAt(endpoint, "conditions")
+  return asArray(slice["endpoints"]).flatMap((endpoint, index) => {
+    const uid = asString(getObjectAt(endpoint, "targetRef")["uid"])
+    const { serving, terminating } = getObjectAt(endpoint, "conditions")
     if (!podUids.has(uid) || serving === isReady) return []
     return [
       { op: "test", path: `/endpoints/${index}/targetRef/uid`, value: uid },

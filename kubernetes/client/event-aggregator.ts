@@ -1,5 +1,5 @@
 import type { NodeEvent, ServiceEvent } from "../../config/cluster-api.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 /** Aggregates bursts of Service Events, as after a node failure, into one Event of the Node. */
 export interface EventAggregator {
@@ -27,7 +27,7 @@ const gatherMs = 1000
 const maxKinds = 64
 
 /** Creates an aggregator that groups Events by component, node, type and reason. */
-export function createEventAggregator(time: Time, record: (event: NodeEvent) => void): EventAggregator {
+export function createEventAggregator(time: ClientClock, record: (event: NodeEvent) => void): EventAggregator {
   const kinds = new Map<string, Kind>()
 
   function kindOf({ component, gatherOn, type, reason }: ServiceEvent): Kind {

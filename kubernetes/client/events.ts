@@ -5,7 +5,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Cluster } from "./cluster.ts"
 import type { JsonObject } from "./json.ts"
 import { createEventAggregator } from "./event-aggregator.ts"
-import { backOffMs, pause, type Time, timestamp } from "./time.ts"
+import { computeBackoffMs, sleep, type ClientClock, formatTimestamp } from "./time.ts"
 
 /**
  * Records Events asynchronously, like client-go. Identical Events raise a `count`. Each object has a token bucket of
@@ -77,7 +77,7 @@ const messageLimit = 1024
 const nodeEventNamespace = "default"
 const attempts = 6
 
-export function createEventRecorder(cluster: Cluster, time: Time): EventRecorder {
+export function createEventRecorder(cluster: Cluster, time: ClientClock): EventRecorder {
   const known = new Map<string, EventSeries>()
   const buckets = new Map<string, Bucket>()
   // Events of one object always use the same lane, which keeps their order.
@@ -104,7 +104,7 @@ export function createEventRecorder(cluster: Cluster, time: Time): EventRecorder
 
   function enqueue(event: ObjectEvent): void {
     if (stopped.signal.aborted) return
-    const last = timestamp(time.wallMs())
+    const last = formatTimestamp(time.wallMs())
     const { kind, namespace = "", name, uid } = event.object
     const object = [kind, namespace, name, uid].join("\0")
     const identity = [event.component, object, event.type, event.reason, event.message].join("\0")
@@ -179,7 +179,7 @@ export function createEventRecorder(cluster: Cluster, time: Time): EventRecorder
         if (error.status < 500 && error.status !== 429) return false
       }
       const retryAfterMs = error.kind === "refused" ? (error.retryAfterMs ?? 0) : 0
-      await pause(time, Math.max(retryAfterMs, backOffMs(attempt, time.random())), stopped.signal)
+      await sleep(time, Math.max(retryAfterMs, computeBackoffMs(attempt, time.random())), stopped.signal)
     }
     return false
   }

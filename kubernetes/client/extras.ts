@@ -1,6 +1,6 @@
-import { configMaps } from "./collections.ts"
+import { configMapCollection } from "./collections.ts"
 import { type FeedOptions, startFeed } from "./feed.ts"
-import { objectAt, textOf } from "./json.ts"
+import { getObjectAt, asString } from "./json.ts"
 
 /**
  * Watches MetalLB's ConfigMap `bgpextras`, which holds raw FRR configuration, and passes its text to `read`. Without
@@ -18,8 +18,8 @@ export function watchBgpExtras({
 }) {
   const feed = startFeed<string>({
     cluster,
-    collection: { ...configMaps(namespace), fieldSelector: "metadata.name=bgpextras" },
-    keep: (object) => textOf(objectAt(object, "data")["extras"]),
+    collection: { ...configMapCollection(namespace), fieldSelector: "metadata.name=bgpextras" },
+    keep: (object) => asString(getObjectAt(object, "data")["extras"]),
     log,
     time,
   })

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { isObject, objectAt, parseJson, textOf } from "./json.ts"
+import { isObject, getObjectAt, parseJson, asString } from "./json.ts"
 
 /** A failed API request. `message` is human-readable and contains no secret. */
 export type ApiFailure =
@@ -14,14 +14,14 @@ export type ApiFailure =
       readonly retryAfterMs?: number
     }
 
-export const unreachable = (message: string): ApiFailure => ({ kind: "unreachable", message })
+export const toUnreachableFailure = (message: string): ApiFailure => ({ kind: "unreachable", message })
 
 /** Returns true if the API server responded with 404. */
 export const isNotFound = (error: ApiFailure): boolean => error.kind === "refused" && error.status === 404
 
 /** Converts a network or TLS exception to an `ApiFailure`. */
-export function transportFailure(server: string, thrown: unknown): ApiFailure {
-  return unreachable(formatTransportError(server, thrown))
+export function toTransportFailure(server: string, thrown: unknown): ApiFailure {
+  return toUnreachableFailure(formatTransportError(server, thrown))
 }
 
 function formatTransportError(server: string, thrown: unknown): string {
@@ -58,14 +58,14 @@ function rootCause(thrown: unknown): { code: string; message: string } {
 }
 
 /** Converts an error response to an `ApiFailure`. The body may be a Status object or a proxy's text. */
-export function responseFailure(status: number, body: string, retryAfter: string | undefined): ApiFailure {
+export function toResponseFailure(status: number, body: string, retryAfter: string | undefined): ApiFailure {
   const response = parseJson(body)
-  const seconds = Number(retryAfter ?? objectAt(response, "details")["retryAfterSeconds"])
+  const seconds = Number(retryAfter ?? getObjectAt(response, "details")["retryAfterSeconds"])
   return omitUndefined({
     kind: "refused",
     status,
-    reason: isObject(response) ? textOf(response["reason"]) : "",
-    message: (isObject(response) && textOf(response["message"])) || `the API server answered with status ${status}`,
+    reason: isObject(response) ? asString(response["reason"]) : "",
+    message: (isObject(response) && asString(response["message"])) || `the API server answered with status ${status}`,
     retryAfterMs: seconds > 0 ? Math.min(seconds, 300) * 1000 : undefined,
   })
 }

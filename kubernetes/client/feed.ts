@@ -1,9 +1,9 @@
 import type { Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import type { Log } from "./log.ts"
+import type { ClientLog } from "./log.ts"
 import { Reflector } from "./reflector.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 /** A cached collection with one watch and many listeners, like client-go's shared informer. */
 export interface Feed<T> {
@@ -34,8 +34,8 @@ export interface FeedOptions<T> {
   readonly cluster: Cluster
   readonly collection: Collection
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
-  readonly log: Log
-  readonly time: Time
+  readonly log: ClientLog
+  readonly time: ClientClock
 }
 
 /** Starts to list and watch a collection. Logs changes of the connection state. */

@@ -1,5 +1,5 @@
 import type { FrrConfigurationSpec } from "../../protocols/frr/object.ts"
-import { type JsonObject, isObject, listOf, objectAt, textOf } from "./json.ts"
+import { type JsonObject, isObject, asArray, getObjectAt, asString } from "./json.ts"
 
 /**
  * Returns the names of FRRConfigurations that conflict with ours: they configure the same router, neighbor or BFD
@@ -12,7 +12,10 @@ export function findConflictingFrrConfigurations(
 ): readonly string[] {
   const known = subjectsOf(ours)
   return others
-    .map((object) => ({ name: textOf(objectAt(object, "metadata")["name"]), subjects: subjectsOf(object["spec"]) }))
+    .map((object) => ({
+      name: asString(getObjectAt(object, "metadata")["name"]),
+      subjects: subjectsOf(object["spec"]),
+    }))
     .filter(({ name }) => name !== ownName)
     .filter(({ subjects }) =>
       [...subjects].some(([subject, settings]) => known.has(subject) && settings !== known.get(subject)),
@@ -23,19 +26,19 @@ export function findConflictingFrrConfigurations(
 
 /** Returns the serialized settings of each router, neighbor and BFD profile. */
 function subjectsOf(spec: unknown): ReadonlyMap<string, string> {
-  const bgp = objectAt(spec, "bgp")
+  const bgp = getObjectAt(spec, "bgp")
   const subjects = new Map<string, string>()
-  for (const router of listOf(bgp["routers"]).filter(isObject)) {
-    const vrf = textOf(router["vrf"])
-    subjects.set(`router ${vrf}`, JSON.stringify([router["asn"], textOf(router["id"])]))
-    for (const neighbour of listOf(router["neighbors"]).filter(isObject)) {
+  for (const router of asArray(bgp["routers"]).filter(isObject)) {
+    const vrf = asString(router["vrf"])
+    subjects.set(`router ${vrf}`, JSON.stringify([router["asn"], asString(router["id"])]))
+    for (const neighbour of asArray(router["neighbors"]).filter(isObject)) {
       const { address, interface: device, toAdvertise: _, toReceive: __, ...settings } = neighbour
-      const name = `neighbour ${vrf} ${textOf(address) || textOf(device)}`
+      const name = `neighbour ${vrf} ${asString(address) || asString(device)}`
       subjects.set(name, textFor(settings))
     }
   }
-  for (const profile of listOf(bgp["bfdProfiles"]).filter(isObject))
-    subjects.set(`profile ${textOf(profile["name"])}`, textFor(profile))
+  for (const profile of asArray(bgp["bfdProfiles"]).filter(isObject))
+    subjects.set(`profile ${asString(profile["name"])}`, textFor(profile))
   return subjects
 }
 

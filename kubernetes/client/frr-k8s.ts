@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from "node:util"
 import { type FrrHost, type FrrStatus, type FrrSession, parseFrrSessionState } from "../../config/frr-host.ts"
-import { neighbourId } from "../../protocols/frr/configuration.ts"
-import { frrConfigurationSpec, type FrrConfigurationSpec } from "../../protocols/frr/object.ts"
+import { formatNeighbourId } from "../../protocols/frr/configuration.ts"
+import { toFrrConfigurationSpec, type FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Cluster } from "./cluster.ts"
-import { type Collection, frrK8s } from "./collections.ts"
+import { type Collection, frrK8sCollections } from "./collections.ts"
 import type { Feed } from "./feed.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "./json.ts"
-import type { Log } from "./log.ts"
-import { uidOf, versionOf } from "./metadata.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 export interface FrrK8sOptions {
   readonly cluster: Cluster
@@ -21,8 +21,8 @@ export interface FrrK8sOptions {
   readonly namespace: string
   readonly nodeName: string
   readonly feed: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Feed<T>
-  readonly log: Log
-  readonly time: Time
+  readonly log: ClientLog
+  readonly time: ClientClock
 }
 
 /** Debounce times. More changes are likely right after a write. */
@@ -36,7 +36,7 @@ const crdRetryMs = 90_000
  * Reconciles this node's FRRConfiguration, and reports the status from frr-k8s. Watches start only when the object
  * exists.
  */
-export function frrK8sHost({
+export function createFrrK8sHost({
   cluster,
   namespace,
   nodeName,
@@ -45,7 +45,7 @@ export function frrK8sHost({
   time,
 }: FrrK8sOptions): FrrHost & { readonly reconciler: Reconciler } {
   const name = `metallb-${nodeName}`
-  const { path, resource, apiVersion, kind } = frrK8s.configurations(namespace)
+  const { path, resource, apiVersion, kind } = frrK8sCollections.configurations(namespace)
   const reconciler = startReconciler({ description: "FRRConfiguration", workers: 1, reconcile, log, time })
   const listeners = new Set<(status: FrrStatus) => void>()
   /** The speaker's latest spec. It becomes `desired` after the debounce time. */
@@ -66,7 +66,7 @@ export function frrK8sHost({
     const { spec } = desired
     const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
     if (!got.ok && !isNotFound(got.error)) return refused(got.error)
-    const present = got.ok ? objectAt(got.value) : undefined
+    const present = got.ok ? getObjectAt(got.value) : undefined
     if (spec === undefined) return present === undefined ? settled(false) : remove(present, signal)
     if (present !== undefined) follow()
     if (present !== undefined && isSameSpec(present["spec"], spec)) return settled(false)
@@ -108,7 +108,7 @@ export function frrK8sHost({
   }
 
   async function remove(present: JsonObject, signal: AbortSignal): Promise<ReconcileResult> {
-    const preconditions = { uid: uidOf(present), resourceVersion: versionOf(present) }
+    const preconditions = { uid: getUid(present), resourceVersion: getResourceVersion(present) }
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions }
     const deleted = await cluster.request({ verb: "delete", path: `${path}/${name}`, resource, body, signal })
     return deleted.ok || isNotFound(deleted.error) ? settled(true) : refused(deleted.error)
@@ -116,11 +116,14 @@ export function frrK8sHost({
 
   function follow(): void {
     if (watching !== undefined) return
-    const own = feed({ ...frrK8s.configurations(namespace), fieldSelector: `metadata.name=${name}` }, versionOf)
+    const own = feed(
+      { ...frrK8sCollections.configurations(namespace), fieldSelector: `metadata.name=${name}` },
+      getResourceVersion,
+    )
     own.listen({ changed: () => reconciler.add(name) })
     const labelSelector = `frrk8s.metallb.io/node=${nodeName}`
-    const sessions = feed({ ...frrK8s.sessionStates(namespace), labelSelector }, sessionIn)
-    const nodes = feed({ ...frrK8s.nodeStates, fieldSelector: `metadata.name=${nodeName}` }, nodeStateIn)
+    const sessions = feed({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, sessionIn)
+    const nodes = feed({ ...frrK8sCollections.nodeStates, fieldSelector: `metadata.name=${nodeName}` }, nodeStateIn)
     watching = { sessions, nodes }
     sessions.listen({ changed: publish, listed: publish })
     nodes.listen({ changed: publish, listed: publish })
@@ -148,7 +151,7 @@ export function frrK8sHost({
     conflicts = { of, names: [] }
     const listed = await cluster.request({ verb: "list", path, resource })
     const spec = desired?.spec
-    const others = listed.ok ? listOf(objectAt(listed.value)["items"]).filter(isObject) : []
+    const others = listed.ok ? asArray(getObjectAt(listed.value)["items"]).filter(isObject) : []
     if (spec !== undefined) conflicts = { of, names: findConflictingFrrConfigurations(spec, name, others) }
     publish()
   }
@@ -170,7 +173,7 @@ export function frrK8sHost({
   return {
     reconciler,
     desire(configuration) {
-      const spec = configuration && frrConfigurationSpec(configuration, nodeName)
+      const spec = configuration && toFrrConfigurationSpec(configuration, nodeName)
       if (wanted !== undefined && isDeepStrictEqual(wanted.spec, spec)) return
       wanted = { spec }
       writeSoon()
@@ -191,9 +194,9 @@ interface NodeState {
 const maxProblemLength = 1000
 
 function nodeStateIn(object: JsonObject): NodeState {
-  const { runningConfig, lastConversionResult, lastReloadResult } = objectAt(object, "status")
+  const { runningConfig, lastConversionResult, lastReloadResult } = getObjectAt(object, "status")
   const failed = (result: unknown): string | undefined => {
-    const text = textOf(result).trim()
+    const text = asString(result).trim()
     return text === "" || text === "success" ? undefined : text.slice(0, maxProblemLength)
   }
   const [conversion, reload] = [failed(lastConversionResult), failed(lastReloadResult)]
@@ -203,7 +206,7 @@ function nodeStateIn(object: JsonObject): NodeState {
       : reload !== undefined
         ? `FRR rejected its configuration: ${reload}`
         : undefined
-  const networks = textOf(runningConfig).matchAll(/^ +network (\S+)$/gm)
+  const networks = asString(runningConfig).matchAll(/^ +network (\S+)$/gm)
   return omitUndefined({
     announced: new Set(Array.from(networks, ([, prefix = ""]) => prefix)),
     problem,
@@ -217,14 +220,14 @@ interface SessionState {
 
 /** Parses a BGPSessionState of frr-k8s. Its label has an IPv6 address in full, with `-` in place of `:`. */
 function sessionIn(object: JsonObject): SessionState | undefined {
-  const { peer, vrf, bgpStatus, bfdStatus } = objectAt(object, "status")
-  const name = textOf(peer)
+  const { peer, vrf, bgpStatus, bfdStatus } = getObjectAt(object, "status")
+  const name = asString(peer)
   // frr-k8s writes the status shortly after it creates the object.
   if (name === "") return undefined
   const at = /^([0-9a-f]{4}-){7}[0-9a-f]{4}$/.test(name) ? (parseIp(name.replaceAll("-", ":")) ?? name) : name
   return {
-    id: neighbourId(at, textOf(vrf) || undefined),
-    session: parseFrrSessionState(textOf(bgpStatus), textOf(bfdStatus)),
+    id: formatNeighbourId(at, asString(vrf) || undefined),
+    session: parseFrrSessionState(asString(bgpStatus), asString(bfdStatus)),
   }
 }
 

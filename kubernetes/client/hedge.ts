@@ -1,4 +1,4 @@
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 const delayMs = 300
 const maxAttempts = 10
@@ -7,7 +7,11 @@ const maxAttempts = 10
  * Sends an idempotent request, and repeats it every 300 ms until one attempt completes. Then aborts the others.
  * A write that reaches etcd during a leader election hangs for 7 s. Earlier attempts stay open, so a slow server can still answer.
  */
-export async function hedge<T>(send: (signal: AbortSignal) => Promise<T>, time: Time, signal: AbortSignal): Promise<T> {
+export async function sendHedged<T>(
+  send: (signal: AbortSignal) => Promise<T>,
+  time: ClientClock,
+  signal: AbortSignal,
+): Promise<T> {
   const finished = new AbortController()
   const { promise, resolve, reject } = Promise.withResolvers<T>()
   let cancel = () => {}

@@ -3,7 +3,7 @@ import https from "node:https"
 import { isDeepStrictEqual } from "node:util"
 import type { HttpResponse, HttpRequest, ClientTls } from "./exchange.ts"
 import { SharedConnection } from "./shared-connection.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 /** Authentication headers and TLS options of a request. */
 export interface Credentials {
@@ -29,7 +29,7 @@ const idleMs = 30_000
  * Creates a connection pool for one server, which is replaced when the TLS options change. It uses Node's own clients,
  * because libraries cost 30 MB or more.
  */
-export function createConnectionPool(time: Time): ConnectionPool {
+export function createConnectionPool(time: ClientClock): ConnectionPool {
   let transport: Transport | undefined
 
   function transportFor(url: string, tls: ClientTls): Transport {

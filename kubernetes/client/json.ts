@@ -9,26 +9,27 @@ export const isObject = (value: unknown): value is JsonObject =>
 const nothing: JsonObject = {}
 
 /** Returns the object at a path, or an empty object if there is none. */
-export function objectAt(value: unknown, ...path: string[]): JsonObject {
+export function getObjectAt(value: unknown, ...path: string[]): JsonObject {
   let at = value
   for (const name of path) at = isObject(at) ? at[name] : undefined
   return isObject(at) ? at : nothing
 }
 
 /** Returns the value if it is an array, and `[]` otherwise. */
-export const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])
+export const asArray = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])
 
 /** Returns the value if it is a string, and `""` otherwise. */
-export const textOf = (value: unknown): string => (typeof value === "string" ? value : "")
+export const asString = (value: unknown): string => (typeof value === "string" ? value : "")
 
 /** Returns the value if it is a number, and 0 otherwise. */
-export const numberOf = (value: unknown): number => (typeof value === "number" ? value : 0)
+export const asNumber = (value: unknown): number => (typeof value === "number" ? value : 0)
 
 /** Returns the strings in an array, or `[]` for any other value. */
-export const textsOf = (value: unknown): readonly string[] => listOf(value).filter((item) => typeof item === "string")
+export const asStringArray = (value: unknown): readonly string[] =>
+  asArray(value).filter((item) => typeof item === "string")
 
 /** Returns the string-valued entries of an object, such as labels. */
-export function textMap(value: unknown): Readonly<Record<string, string>> {
+export function asStringMap(value: unknown): Readonly<Record<string, string>> {
   if (!isObject(value)) return {}
   return Object.fromEntries(
     Object.entries(value).filter((entry): entry is [string, string] => typeof entry[1] === "string"),
@@ -36,12 +37,15 @@ export function textMap(value: unknown): Readonly<Record<string, string>> {
 }
 
 /** Returns `{ [name]: value }` for a non-empty string, and `{}` otherwise. */
-export function optionalText<Name extends string>(name: Name, value: unknown): { readonly [K in Name]?: string } {
+export function pickOptionalString<Name extends string>(name: Name, value: unknown): { readonly [K in Name]?: string } {
   return typeof value === "string" && value !== "" ? ({ [name]: value } as { readonly [K in Name]?: string }) : {}
 }
 
 /** Returns `{ [name]: value }` for a boolean, and `{}` otherwise. */
-export function optionalFlag<Name extends string>(name: Name, value: unknown): { readonly [K in Name]?: boolean } {
+export function pickOptionalBoolean<Name extends string>(
+  name: Name,
+  value: unknown,
+): { readonly [K in Name]?: boolean } {
   return typeof value === "boolean" ? ({ [name]: value } as { readonly [K in Name]?: boolean }) : {}
 }
 

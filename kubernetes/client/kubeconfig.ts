@@ -5,23 +5,23 @@ import path from "node:path"
 import { LineCounter, parseDocument } from "yaml"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { authenticationFailure } from "./authentication.ts"
+import { describeAuthenticationFailure } from "./authentication.ts"
 import type { Credentials } from "./http.ts"
 import { describeKubeconfig } from "./kubeconfig-name.ts"
 import type { Login, PodPort } from "./login.ts"
 import { forwardPort } from "./port-forward.ts"
-import type { Time } from "./time.ts"
-import { proxyFromEnvironment } from "./proxy.ts"
+import type { ClientClock } from "./time.ts"
+import { findProxyInEnvironment } from "./proxy.ts"
 
 /** Loads a login from kubeconfig files, merged as kubectl does. `wanted` overrides the current context. */
-export function kubeconfigLogin(files: readonly string[], wanted: string | undefined): Result<Login, string> {
+export function loadKubeconfigLogin(files: readonly string[], wanted: string | undefined): Result<Login, string> {
   const found = readConfigs(files)
   if (!found.ok) return found
   const config = found.value
   const chosen = chooseContext(config, wanted, describeKubeconfig(files))
   if (!chosen.ok) return chosen
   config.clusters = config.clusters.map((cluster) => {
-    const proxyUrl = cluster.proxyUrl || proxyFromEnvironment(cluster.server)
+    const proxyUrl = cluster.proxyUrl || findProxyInEnvironment(cluster.server)
     return proxyUrl === undefined ? cluster : { ...cluster, proxyUrl }
   })
   const context = config.getCurrentContext()
@@ -30,13 +30,13 @@ export function kubeconfigLogin(files: readonly string[], wanted: string | undef
     context,
     namespace: config.getContextObject(context)?.namespace,
     credentials: () => credentialsOf(config),
-    failure: (thrown) => authenticationFailure(config, thrown),
+    failure: (thrown) => describeAuthenticationFailure(config, thrown),
     forward: (time, at) => forwardPort(config, time, at),
   })
 }
 
 /** Forwards a port with the Pod's ServiceAccount. */
-export function forwardFromPod(root: string, time: Time, at: PodPort): ReturnType<Login["forward"]> {
+export function forwardFromPod(root: string, time: ClientClock, at: PodPort): ReturnType<Login["forward"]> {
   const config = new KubeConfig()
   config.loadFromCluster(root)
   return forwardPort(config, time, at)

@@ -1,5 +1,5 @@
-import { type JsonObject, numberOf, objectAt, textOf } from "./json.ts"
-import { microTimestamp } from "./time.ts"
+import { type JsonObject, asNumber, getObjectAt, asString } from "./json.ts"
+import { formatMicroTimestamp } from "./time.ts"
 
 /** A `coordination.k8s.io/v1` Lease as the election reads and writes it. */
 export interface LeaseRecord {
@@ -12,12 +12,12 @@ export interface LeaseRecord {
   readonly spec: JsonObject
 }
 
-export function leaseRecord(lease: JsonObject): LeaseRecord {
-  const spec = objectAt(lease, "spec")
+export function parseLeaseRecord(lease: JsonObject): LeaseRecord {
+  const spec = getObjectAt(lease, "spec")
   return {
-    holder: textOf(spec["holderIdentity"]),
-    durationMs: Math.max(numberOf(spec["leaseDurationSeconds"]), 1) * 1000,
-    term: numberOf(spec["leaseTransitions"]),
+    holder: asString(spec["holderIdentity"]),
+    durationMs: Math.max(asNumber(spec["leaseDurationSeconds"]), 1) * 1000,
+    term: asNumber(spec["leaseTransitions"]),
     spec,
   }
 }
@@ -32,18 +32,18 @@ export interface LeaseClaim {
 }
 
 /** Builds the spec of a held Lease. The duration is rounded up to whole seconds, so that other candidates never take over early. */
-export const claimedSpec = ({ identity, durationMs, wallMs, term, acquireTime }: LeaseClaim): JsonObject => ({
+export const buildClaimedLeaseSpec = ({ identity, durationMs, wallMs, term, acquireTime }: LeaseClaim): JsonObject => ({
   holderIdentity: identity,
   leaseDurationSeconds: Math.ceil(durationMs / 1000),
   acquireTime,
-  renewTime: microTimestamp(wallMs),
+  renewTime: formatMicroTimestamp(wallMs),
   leaseTransitions: term,
 })
 
 /** Builds the spec of a released Lease, which any candidate may take at once. */
-export const releasedSpec = (spec: JsonObject, wallMs: number): JsonObject => ({
+export const buildReleasedLeaseSpec = (spec: JsonObject, wallMs: number): JsonObject => ({
   ...spec,
   holderIdentity: "",
   leaseDurationSeconds: 1,
-  renewTime: microTimestamp(wallMs),
+  renewTime: formatMicroTimestamp(wallMs),
 })

@@ -3,10 +3,10 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
-import { type JsonObject, objectAt } from "./json.ts"
-import { claimedSpec, type LeaseRecord, leaseRecord, releasedSpec } from "./lease-record.ts"
-import type { Log } from "./log.ts"
-import { microTimestamp, pause, realTime, type Time } from "./time.ts"
+import { type JsonObject, getObjectAt } from "./json.ts"
+import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./lease-record.ts"
+import type { ClientLog } from "./log.ts"
+import { formatMicroTimestamp, sleep, systemClock, type ClientClock } from "./time.ts"
 
 /**
  * Options for client-go's leader election algorithm. A candidate takes over when the Lease has not changed for
@@ -47,12 +47,12 @@ type Attempt =
   | { readonly kind: "failed"; readonly error: ApiFailure }
 
 /** Starts an election. Returns an error that names the invalid option, if there is one. */
-export function elect(
+export function startLeaderElection(
   cluster: Pick<Cluster, "request">,
   options: ElectionOptions,
   on: ElectionHandlers,
-  log: Log,
-  time: Time = realTime,
+  log: ClientLog,
+  time: ClientClock = systemClock,
 ): Result<Election, string> {
   const complete = { leaseDurationMs: 15_000, renewDeadlineMs: 10_000, retryPeriodMs: 2_000, ...options }
   const error = validate(complete)
@@ -66,8 +66,8 @@ class Election {
   readonly #cluster: Pick<Cluster, "request">
   readonly #options: Required<ElectionOptions>
   readonly #on: ElectionHandlers
-  readonly #log: Log
-  readonly #time: Time
+  readonly #log: ClientLog
+  readonly #time: ClientClock
   /** `namespace/name`, for messages. */
   readonly #key: string
   readonly #stopping = new AbortController()
@@ -85,8 +85,8 @@ class Election {
     cluster: Pick<Cluster, "request">,
     options: Required<ElectionOptions>,
     on: ElectionHandlers,
-    log: Log,
-    time: Time,
+    log: ClientLog,
+    time: ClientClock,
   ) {
     this.#cluster = cluster
     this.#options = options
@@ -149,7 +149,7 @@ class Election {
       }
       this.#record(attempt)
       if (attempt.kind === "held" && this.#time.monotonicMs() < attempt.fromMs + renewDeadlineMs) return attempt
-      await pause(this.#time, retryPeriodMs * (1 + 1.2 * this.#time.random()), signal)
+      await sleep(this.#time, retryPeriodMs * (1 + 1.2 * this.#time.random()), signal)
     }
     return undefined
   }
@@ -192,7 +192,7 @@ class Election {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
     const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
-    await pause(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
+    await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }
 
   #stepDown(reason: string): void {
@@ -250,8 +250,8 @@ class Election {
     const isSameTerm = this.#isLeader || this.#draining !== undefined
     const previous = current ?? this.#observed
     const term = previous === undefined ? 0 : previous.record.term + (isSameTerm ? 0 : 1)
-    const acquireTime = isSameTerm ? previous?.record.spec["acquireTime"] : microTimestamp(wallMs)
-    const spec = claimedSpec({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
+    const acquireTime = isSameTerm ? previous?.record.spec["acquireTime"] : formatMicroTimestamp(wallMs)
+    const spec = buildClaimedLeaseSpec({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
     const body = current
       ? { ...current.lease, spec: { ...current.record.spec, ...spec } }
       : { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec }
@@ -263,7 +263,7 @@ class Election {
   async #release(): Promise<void> {
     if (this.#observed?.record.holder !== this.#options.identity) return
     const { lease, record } = this.#observed
-    await this.#request("update", { ...lease, spec: releasedSpec(record.spec, this.#time.wallMs()) })
+    await this.#request("update", { ...lease, spec: buildReleasedLeaseSpec(record.spec, this.#time.wallMs()) })
   }
 
   /** Sends a request, and remembers the Lease in the response. The timeout leaves time for a second request before the deadline. */
@@ -278,8 +278,8 @@ class Election {
       omitUndefined({ verb, path, resource: "leases", body, signal, timeoutMs: renewDeadlineMs / 2 }),
     )
     if (!response.ok) return response
-    const lease = objectAt(response.value)
-    const record = leaseRecord(lease)
+    const lease = getObjectAt(response.value)
+    const record = parseLeaseRecord(lease)
     const previous = this.#observed
     const isUnchanged = previous !== undefined && isDeepStrictEqual(previous.record.spec, record.spec)
     this.#observed = { lease, record, sinceMs: isUnchanged ? previous.sinceMs : this.#time.monotonicMs() }

@@ -2,18 +2,18 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { type Cluster, connectCluster } from "./cluster.ts"
 import { describeKubeconfig } from "./kubeconfig-name.ts"
 import type { Login } from "./login.ts"
-import { plainLogin } from "./plain-kubeconfig.ts"
-import { serviceAccountLogin } from "./service-account.ts"
-import { realTime, type Time } from "./time.ts"
-import { homeConfig, findDefaultConfig } from "./default-config.ts"
-import { proxyFromEnvironment } from "./proxy.ts"
+import { loadPlainLogin } from "./plain-kubeconfig.ts"
+import { loadServiceAccountLogin } from "./service-account.ts"
+import { systemClock, type ClientClock } from "./time.ts"
+import { getHomeKubeconfigPath, findDefaultConfig } from "./default-config.ts"
+import { findProxyInEnvironment } from "./proxy.ts"
 
 export interface LoadOptions {
   /** Path of a kubeconfig. Default: `$KUBECONFIG`, then the Pod's ServiceAccount, then `~/.kube/config`. */
   readonly kubeconfig?: string
   /** Default: the kubeconfig's current context. */
   readonly context?: string
-  readonly time?: Time
+  readonly time?: ClientClock
   /** Path prefix of the ServiceAccount files, for tests. */
   readonly root?: string
 }
@@ -23,7 +23,7 @@ const credentialTimeoutMs = 120_000
 
 /** Finds the API server and loads its credentials, without connecting. The error names the file, context or plugin. */
 export async function loadCluster(options: LoadOptions = {}): Promise<Result<Cluster, string>> {
-  const time = options.time ?? realTime
+  const time = options.time ?? systemClock
   const found = await findLogin(options)
   if (!found.ok) return found
   const { login, from } = found.value
@@ -49,27 +49,27 @@ async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promi
   if (usual === "pod") {
     const from = "the Pod's service account"
     if (context !== undefined) return err(`${from} has no context "${context}"; only a kubeconfig has contexts`)
-    return ok({ login: serviceAccountLogin(process.env, root), from })
+    return ok({ login: loadServiceAccountLogin(process.env, root), from })
   }
   if (usual !== undefined) return byKubeconfig(usual, context)
   return err(
-    `no cluster found: no kubeconfig was given, KUBECONFIG is not set, this process is not in a Pod, and ${homeConfig()} does not exist`,
+    `no cluster found: no kubeconfig was given, KUBECONFIG is not set, this process is not in a Pod, and ${getHomeKubeconfigPath()} does not exist`,
   )
 }
 
 /** Avoids the kubeconfig library if possible, because it takes 70 MB and most of the start-up time. */
 async function byKubeconfig(files: readonly string[], context: string | undefined): Promise<Result<Found, string>> {
   const [file, ...others] = files
-  const plain = file === undefined || others.length > 0 ? undefined : plainLogin(file, context)
-  if (plain !== undefined && proxyFromEnvironment(plain.server) === undefined)
+  const plain = file === undefined || others.length > 0 ? undefined : loadPlainLogin(file, context)
+  if (plain !== undefined && findProxyInEnvironment(plain.server) === undefined)
     return ok({ login: plain, from: describeKubeconfig(files) })
-  const { kubeconfigLogin } = await import("./kubeconfig.ts")
-  const login = kubeconfigLogin(files, context)
+  const { loadKubeconfigLogin } = await import("./kubeconfig.ts")
+  const login = loadKubeconfigLogin(files, context)
   return login.ok ? ok({ login: login.value, from: describeKubeconfig(files) }) : login
 }
 
 /** Returns true if `work` does not complete within the limit. */
-async function timesOut(time: Time, limitMs: number, work: Promise<unknown>): Promise<boolean> {
+async function timesOut(time: ClientClock, limitMs: number, work: Promise<unknown>): Promise<boolean> {
   let cancel = () => {}
   const late = new Promise<boolean>((resolve) => {
     cancel = time.after(limitMs, () => resolve(true))

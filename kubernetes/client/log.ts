@@ -1,5 +1,5 @@
 /** A structured logger. */
-export interface Log {
+export interface ClientLog {
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void
   info(message: string, fields?: Readonly<Record<string, unknown>>): void
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void
@@ -7,4 +7,4 @@ export interface Log {
 }
 
 /** Discards all messages. */
-export const noLog: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
+export const noLog: ClientLog = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }

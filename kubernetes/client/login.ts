@@ -2,7 +2,7 @@ import type { Duplex } from "node:stream"
 import type { Result } from "../../common/result.ts"
 import type { ApiFailure } from "./failure.ts"
 import type { Credentials } from "./http.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 /** An API server and its credentials, from a kubeconfig or the Pod's ServiceAccount. */
 export interface Login {
@@ -14,7 +14,7 @@ export interface Login {
   credentials(): Promise<Credentials>
   /** Formats an error of `credentials` without secrets. */
   failure(thrown: unknown): string
-  forward(time: Time, at: PodPort): Promise<Result<Duplex, ApiFailure>>
+  forward(time: ClientClock, at: PodPort): Promise<Result<Duplex, ApiFailure>>
 }
 
 export interface PodPort {

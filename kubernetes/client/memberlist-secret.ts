@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
-import { secrets } from "./collections.ts"
+import { secretCollection } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
-import { listOf, objectAt } from "./json.ts"
-import { uidOf } from "./metadata.ts"
-import { backOffMs, pause, realTime, type Time } from "./time.ts"
+import { asArray, getObjectAt } from "./json.ts"
+import { getUid } from "./metadata.ts"
+import { computeBackoffMs, sleep, systemClock, type ClientClock } from "./time.ts"
 
 export interface MemberlistSecret {
   readonly namespace: string
@@ -24,15 +24,15 @@ const isPermanent = (error: ApiFailure) => error.kind === "refused" && error.sta
 export async function ensureMemberlistSecret(
   cluster: Pick<Cluster, "request">,
   { namespace, name, deployment }: MemberlistSecret,
-  time: Time = realTime,
+  time: ClientClock = systemClock,
 ): Promise<Result<"present" | "created", string>> {
-  const { path, resource } = secrets(namespace)
+  const { path, resource } = secretCollection(namespace)
 
   // Read the Secret with a list request, because that is the verb that a role restricted to this Secret grants.
   const query = { fieldSelector: `metadata.name=${name}` }
   const listed = await requestWithRetries({ verb: "list", path, resource, query })
   if (!listed.ok) return failure("read", listed.error)
-  if (listOf(objectAt(listed.value)["items"]).length > 0) return ok("present")
+  if (asArray(getObjectAt(listed.value)["items"]).length > 0) return ok("present")
   if (deployment === "")
     return err(
       `cannot create the memberlist Secret ${namespace}/${name} without the name of the Deployment that owns it`,
@@ -43,7 +43,7 @@ export async function ensureMemberlistSecret(
   if (!owner.ok) return err(`cannot read Deployment ${namespace}/${deployment}: ${owner.error.message}`)
 
   const secretkey = randomBytes(16).toString("base64").replace(/=+$/, "")
-  const uid = uidOf(objectAt(owner.value))
+  const uid = getUid(getObjectAt(owner.value))
   const created = await requestWithRetries({
     verb: "create",
     path,
@@ -73,8 +73,8 @@ export async function ensureMemberlistSecret(
       const response = await cluster.request(request)
       if (response.ok || isPermanent(response.error) || attempt === attempts - 1) return response
       const retryAfterMs = response.error.kind === "refused" ? (response.error.retryAfterMs ?? 0) : 0
-      const waitMs = Math.max(retryAfterMs, backOffMs(attempt, time.random()))
-      await pause(time, waitMs, new AbortController().signal)
+      const waitMs = Math.max(retryAfterMs, computeBackoffMs(attempt, time.random()))
+      await sleep(time, waitMs, new AbortController().signal)
     }
   }
 }

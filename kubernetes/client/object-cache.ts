@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { type JsonObject, listOf, objectAt, textOf } from "./json.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
 
 /** The cache of one collection, keyed by `namespace/name`, or by name for cluster-scoped objects. */
 export interface ObjectCache<T> {
@@ -30,7 +30,7 @@ export function createObjectCache<T>(
   const uids = new Map<string, string>()
 
   function convert(key: string, object: JsonObject): CacheEntry<T> {
-    const uid = textOf(objectAt(object, "metadata")["uid"])
+    const uid = asString(getObjectAt(object, "metadata")["uid"])
     return { uid, value: keep(withoutManagedFields(object), uids.get(key) === uid ? values.get(key) : undefined) }
   }
 
@@ -64,14 +64,14 @@ export function createObjectCache<T>(
 
 /** Drops `managedFields`, which is often larger than the rest. Only the owners of a Service's addresses are kept. */
 function withoutManagedFields(object: JsonObject): JsonObject {
-  const { managedFields, ...metadata } = objectAt(object, "metadata")
-  const kept = listOf(managedFields).filter((entry) => "f:loadBalancer" in objectAt(entry, "fieldsV1", "f:status"))
+  const { managedFields, ...metadata } = getObjectAt(object, "metadata")
+  const kept = asArray(managedFields).filter((entry) => "f:loadBalancer" in getObjectAt(entry, "fieldsV1", "f:status"))
   return { ...object, metadata: kept.length === 0 ? metadata : { ...metadata, managedFields: kept } }
 }
 
 /** Returns `namespace/name`, the name of a cluster-scoped object, or undefined without a name. */
-export function keyOf(object: unknown): string | undefined {
-  const { namespace, name } = objectAt(object, "metadata")
+export function getCacheKey(object: unknown): string | undefined {
+  const { namespace, name } = getObjectAt(object, "metadata")
   if (typeof name !== "string" || name === "") return undefined
   return typeof namespace === "string" && namespace !== "" ? `${namespace}/${name}` : name
 }

@@ -1,9 +1,9 @@
 import { ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
-import { objectAt } from "./json.ts"
-import type { Log } from "./log.ts"
-import { type OwnerReference, uidOf } from "./metadata.ts"
+import { getObjectAt } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { type OwnerReference, getUid } from "./metadata.ts"
 
 type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
 
@@ -11,7 +11,7 @@ type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
 export type OwnPod = (signal: AbortSignal) => Promise<OwnerResult>
 
 /** Reads the Pod on first use, and caches a successful result. */
-export function ownPod(cluster: Cluster, namespace: string, podName: string | undefined, log: Log): OwnPod {
+export function createOwnPod(cluster: Cluster, namespace: string, podName: string | undefined, log: ClientLog): OwnPod {
   if (podName === undefined || podName === "") return async () => ok(undefined)
   let known: Promise<OwnerResult> | undefined
   return async (signal) => {
@@ -24,7 +24,7 @@ export function ownPod(cluster: Cluster, namespace: string, podName: string | un
   async function readPod(name: string, signal: AbortSignal): Promise<OwnerResult> {
     const path = `/api/v1/namespaces/${namespace}/pods/${name}`
     const got = await cluster.request({ verb: "get", path, resource: "pods", signal })
-    if (got.ok) return ok({ apiVersion: "v1", kind: "Pod", name, uid: uidOf(objectAt(got.value)) })
+    if (got.ok) return ok({ apiVersion: "v1", kind: "Pod", name, uid: getUid(getObjectAt(got.value)) })
     if (got.error.kind === "unreachable" || got.error.status !== 404) return got
     log.warn(
       `there is no Pod ${namespace}/${name}: status objects will have no owner, and will not be garbage-collected`,

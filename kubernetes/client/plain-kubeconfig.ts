@@ -3,7 +3,7 @@ import path from "node:path"
 import { parse } from "yaml"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Credentials } from "./http.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "./json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
 import type { Login } from "./login.ts"
 
 const plainCluster = [
@@ -19,26 +19,26 @@ const plainUser = ["client-certificate", "client-certificate-data", "client-key"
  * Loads a kubeconfig with a static token or certificates, without the slow client library. Returns undefined for any
  * other or an invalid kubeconfig, which the library then handles.
  */
-export function plainLogin(file: string, wanted: string | undefined): Login | undefined {
+export function loadPlainLogin(file: string, wanted: string | undefined): Login | undefined {
   const config = readObject(file)
-  const name = wanted ?? textOf(config?.["current-context"])
+  const name = wanted ?? asString(config?.["current-context"])
   const context = entryOf(config, "contexts", "context", name)
-  const cluster = entryOf(config, "clusters", "cluster", textOf(context?.["cluster"]))
-  const user = entryOf(config, "users", "user", textOf(context?.["user"]))
+  const cluster = entryOf(config, "clusters", "cluster", asString(context?.["cluster"]))
+  const user = entryOf(config, "users", "user", asString(context?.["user"]))
   if (context === undefined || cluster === undefined || user === undefined) return undefined
   if (!hasOnly(cluster, plainCluster) || !hasOnly(user, plainUser)) return undefined
-  const server = textOf(cluster["server"]).replace(/\/+$/, "")
+  const server = asString(cluster["server"]).replace(/\/+$/, "")
   if (!URL.canParse(server)) return undefined
 
   const directory = path.dirname(file)
   const content = (from: JsonObject, field: string): Buffer | undefined => {
-    const named = textOf(from[field])
+    const named = asString(from[field])
     if (named !== "") return readFileSync(path.resolve(directory, named))
-    const data = textOf(from[`${field}-data`])
+    const data = asString(from[`${field}-data`])
     return data === "" ? undefined : Buffer.from(data, "base64")
   }
   const read = (): Credentials => {
-    const token = textOf(user["token"])
+    const token = asString(user["token"])
     return {
       headers: token === "" ? {} : { Authorization: `Bearer ${token}` },
       tls: omitUndefined({
@@ -46,7 +46,7 @@ export function plainLogin(file: string, wanted: string | undefined): Login | un
         cert: content(user, "client-certificate"),
         key: content(user, "client-key"),
         rejectUnauthorized: cluster["insecure-skip-tls-verify"] === true ? false : undefined,
-        servername: textOf(cluster["tls-server-name"]) || undefined,
+        servername: asString(cluster["tls-server-name"]) || undefined,
       }),
     }
   }
@@ -58,15 +58,15 @@ export function plainLogin(file: string, wanted: string | undefined): Login | un
   return {
     server,
     context: name,
-    namespace: textOf(context["namespace"]) || undefined,
+    namespace: asString(context["namespace"]) || undefined,
     credentials: async () => read(),
     failure(thrown) {
       const { code, path: at } = thrown as { readonly code?: string; readonly path?: string }
       return `${at ?? file} named by the kubeconfig cannot be read (${code ?? "unknown error"})`
     },
     async forward(time, at) {
-      const { kubeconfigLogin } = await import("./kubeconfig.ts")
-      const login = kubeconfigLogin([file], wanted)
+      const { loadKubeconfigLogin } = await import("./kubeconfig.ts")
+      const login = loadKubeconfigLogin([file], wanted)
       // The file was valid when this login was created.
       if (!login.ok) throw new Error(login.error)
       return login.value.forward(time, at)
@@ -84,10 +84,10 @@ function readObject(file: string): JsonObject | undefined {
 }
 
 function entryOf(config: JsonObject | undefined, list: string, field: string, name: string): JsonObject | undefined {
-  const entry = listOf(config?.[list])
+  const entry = asArray(config?.[list])
     .filter(isObject)
     .find((one) => one["name"] === name)
-  return entry && objectAt(entry, field)
+  return entry && getObjectAt(entry, field)
 }
 
 const hasOnly = (object: JsonObject, fields: readonly string[]): boolean =>

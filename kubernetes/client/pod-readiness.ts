@@ -3,10 +3,10 @@ import type { ServiceFacts } from "../../config/facts.ts"
 import type { Cluster } from "./cluster.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isNotFound } from "./failure.ts"
-import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "./json.ts"
-import type { Log } from "./log.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "./json.ts"
+import type { ClientLog } from "./log.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import { pause, type Time, timestamp } from "./time.ts"
+import { sleep, type ClientClock, formatTimestamp } from "./time.ts"
 
 /** The reason in the Ready condition of a fenced Pod. */
 export const deadNodeReason = "TroupeNodeIsDead"
@@ -34,8 +34,8 @@ type Change = (pod: JsonObject) => JsonObject | undefined
 export function createPodReadinessWriter(
   cluster: Cluster,
   services: () => ReadonlyMap<string, FencedService>,
-  log: Log,
-  time: Time,
+  log: ClientLog,
+  time: ClientClock,
 ) {
   const reconciler = startReconciler({ description: "readiness of Pods", workers: 2, reconcile, log, time })
   const desiredByNode = new Map<string, "not-ready" | "as-they-are">()
@@ -46,7 +46,7 @@ export function createPodReadinessWriter(
     const query = { fieldSelector: `spec.nodeName=${node}`, resourceVersion: 0 }
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
-    const pods = listOf(objectAt(listed.value)["items"]).filter(isObject)
+    const pods = asArray(getObjectAt(listed.value)["items"]).filter(isObject)
     // kube-proxy applies the first endpoint change at once, and later ones a second later. Pods behind LoadBalancer Services are
     // therefore written first.
     const known = [...services().values()].map(({ facts }) => facts)
@@ -59,7 +59,7 @@ export function createPodReadinessWriter(
     const isReady = desired === "as-they-are"
     const earlySlices = await writeEndpoints(first, isReady, signal)
     // Pause even if nothing was written, because another controller may just have written these Pods.
-    if (desired === "not-ready" && first.length > 0) await pause(time, headStartMs, signal)
+    if (desired === "not-ready" && first.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(then, change, signal)
     if (late.kind !== "done") return late
@@ -97,11 +97,11 @@ export function createPodReadinessWriter(
   }
 
   function write({ pod, ready }: { readonly pod: JsonObject; readonly ready: JsonObject }, signal: AbortSignal) {
-    const { namespace, name } = objectAt(pod, "metadata")
-    const condition = { type: "Ready", lastTransitionTime: timestamp(time.wallMs()), ...ready }
+    const { namespace, name } = getObjectAt(pod, "metadata")
+    const condition = { type: "Ready", lastTransitionTime: formatTimestamp(time.wallMs()), ...ready }
     return cluster.request({
       verb: "patch",
-      path: `/api/v1/namespaces/${textOf(namespace)}/pods/${textOf(name)}/status`,
+      path: `/api/v1/namespaces/${asString(namespace)}/pods/${asString(name)}/status`,
       resource: "pods/status",
       contentType: "application/strategic-merge-patch+json",
       body: { status: { conditions: [condition] } },
@@ -126,8 +126,8 @@ export function createPodReadinessWriter(
 
 /** Returns true if a LoadBalancer Service selects the Pod. */
 function isBehindLoadBalancer(pod: JsonObject, services: readonly ServiceFacts[]): boolean {
-  const { namespace, labels } = objectAt(pod, "metadata")
-  const own = textMap(labels)
+  const { namespace, labels } = getObjectAt(pod, "metadata")
+  const own = asStringMap(labels)
   return services.some(
     ({ type, namespace: its, selector }) =>
       type === "LoadBalancer" &&
@@ -138,7 +138,7 @@ function isBehindLoadBalancer(pod: JsonObject, services: readonly ServiceFacts[]
 }
 
 const conditionOf = (pod: JsonObject, type: string): JsonObject | undefined =>
-  listOf(objectAt(pod, "status")["conditions"])
+  asArray(getObjectAt(pod, "status")["conditions"])
     .filter(isObject)
     .find((condition) => condition["type"] === type)
 

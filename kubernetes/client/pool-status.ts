@@ -2,16 +2,16 @@ import type { PoolStatus } from "../../config/cluster-api.ts"
 import type { Cluster } from "./cluster.ts"
 import { metallbCollection } from "./collections.ts"
 import { isNotFound } from "./failure.ts"
-import { type JsonObject, objectAt, textOf } from "./json.ts"
-import type { Log } from "./log.ts"
+import { type JsonObject, getObjectAt, asString } from "./json.ts"
+import type { ClientLog } from "./log.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 const counters = ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"] as const
 const maxPools = 10_000
 
 /** Reconciles the counters in the status of IPAddressPools. Uses PUT, because MetalLB's role does not allow a patch. */
-export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, time: Time) {
+export function createPoolStatusWriter(cluster: Cluster, namespace: string, log: ClientLog, time: ClientClock) {
   const desiredByPool = new Map<string, PoolStatus>()
   const { path, resource } = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
   const reconciler: Reconciler = startReconciler({
@@ -31,7 +31,7 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
       const gone = isNotFound(got.error)
       return gone ? { kind: "done", hasWritten: false } : toReconcileResult(got.error)
     }
-    const pool = objectAt(got.value)
+    const pool = getObjectAt(got.value)
     if (hasStatus(pool, desired, (present, wanted) => present === wanted)) return { kind: "done", hasWritten: false }
     const { name: _, ...status } = desired
     const put = await cluster.request({
@@ -58,7 +58,7 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
      * unnoticed.
      */
     observe(pool: JsonObject): void {
-      const name = textOf(objectAt(pool, "metadata")["name"])
+      const name = asString(getObjectAt(pool, "metadata")["name"])
       const desired = desiredByPool.get(name)
       if (desired !== undefined && !hasStatus(pool, desired, (present, wanted) => Number(present) === Number(wanted)))
         reconciler.add(name)
@@ -71,7 +71,7 @@ export function poolStatusWriter(cluster: Cluster, namespace: string, log: Log, 
 }
 
 function hasStatus(pool: JsonObject, desired: PoolStatus, same: (present: bigint, wanted: bigint) => boolean): boolean {
-  const status = objectAt(pool, "status")
+  const status = getObjectAt(pool, "status")
   return counters.every((name) => {
     const present = status[name]
     return (typeof present === "bigint" || Number.isInteger(present)) && same(BigInt(present as number), desired[name])

@@ -1,9 +1,9 @@
 import { type KubeConfig, PortForward } from "@kubernetes/client-node"
 import { Duplex, PassThrough } from "node:stream"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type ApiFailure, unreachable } from "./failure.ts"
+import { type ApiFailure, toUnreachableFailure } from "./failure.ts"
 import type { PodPort } from "./login.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 const openWithinMs = 10_000
 
@@ -11,7 +11,11 @@ const openWithinMs = 10_000
  * Opens one TCP connection to a Pod's loopback address through the API server. Closing the stream closes the
  * connection.
  */
-export async function forwardPort(config: KubeConfig, time: Time, at: PodPort): Promise<Result<Duplex, ApiFailure>> {
+export async function forwardPort(
+  config: KubeConfig,
+  time: ClientClock,
+  at: PodPort,
+): Promise<Result<Duplex, ApiFailure>> {
   const { namespace, pod, port } = at
   const input = new PassThrough()
   const output = new PassThrough()
@@ -28,7 +32,7 @@ export async function forwardPort(config: KubeConfig, time: Time, at: PodPort): 
     // The library's error event; its message names the status and no credential.
     (thrown: unknown) =>
       err(
-        unreachable(
+        toUnreachableFailure(
           messageOf(thrown).endsWith(" 403")
             ? `you may not forward ports to Pods of ${namespace} (right: create pods/portforward)`
             : `port ${port} of Pod ${namespace}/${pod}: ${messageOf(thrown)}`,
@@ -38,14 +42,16 @@ export async function forwardPort(config: KubeConfig, time: Time, at: PodPort): 
   const opened = await withTimeout(time, opening)
   if (opened === undefined) {
     void opening.then((late) => late.ok && late.value?.close())
-    return err(unreachable(`port ${port} of Pod ${namespace}/${pod}: no answer within ${openWithinMs / 1000} s`))
+    return err(
+      toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: no answer within ${openWithinMs / 1000} s`),
+    )
   }
   if (!opened.ok) return opened
   const socket = opened.value
-  if (!socket) return err(unreachable(`port ${port} of Pod ${namespace}/${pod}: no connection`))
+  if (!socket) return err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: no connection`))
   if (firstError !== undefined) {
     socket.close()
-    return err(unreachable(`port ${port} of Pod ${namespace}/${pod}: ${firstError}`))
+    return err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: ${firstError}`))
   }
   socket.addEventListener("close", () => output.end(), { once: true })
   const stream = Duplex.from({ writable: input, readable: output })
@@ -53,7 +59,7 @@ export async function forwardPort(config: KubeConfig, time: Time, at: PodPort): 
   return ok(stream)
 }
 
-function withTimeout<T>(time: Time, work: Promise<T>): Promise<T | undefined> {
+function withTimeout<T>(time: ClientClock, work: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve) => {
     const cancel = time.after(openWithinMs, () => resolve(undefined))
     void work.then((value) => {

@@ -4,7 +4,7 @@ import { BlockList, isIP } from "node:net"
  * Returns the proxy that HTTPS_PROXY, HTTP_PROXY and NO_PROXY select for the URL of an API server, or undefined for a direct
  * connection. The rules are kubectl's (golang.org/x/net/http/httpproxy), which unlike Node's allow CIDRs in NO_PROXY.
  */
-export function proxyFromEnvironment(server: string, env: NodeJS.ProcessEnv = process.env): string | undefined {
+export function findProxyInEnvironment(server: string, env: NodeJS.ProcessEnv = process.env): string | undefined {
   const url = URL.parse(server)
   const variable = (name: string) => env[name] || env[name.toLowerCase()] || ""
   const isTls = url?.protocol === "https:"

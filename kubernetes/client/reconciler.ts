@@ -1,8 +1,8 @@
 import { type WorkCounts, createWorkMeter, type WorkResult } from "../../common/work-meter.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiFailure } from "./failure.ts"
-import type { Log } from "./log.ts"
-import { backOffMs, type Time } from "./time.ts"
+import type { ClientLog } from "./log.ts"
+import { computeBackoffMs, type ClientClock } from "./time.ts"
 
 /**
  * A deduplicating work queue with workers, as in controller-runtime. Failed keys are retried with exponential back-off.
@@ -47,8 +47,8 @@ export interface ReconcilerOptions {
   readonly description: string
   readonly workers: number
   readonly reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult>
-  readonly log: Log
-  readonly time: Time
+  readonly log: ClientLog
+  readonly time: ClientClock
 }
 
 /** The back-off state of a key. */
@@ -171,7 +171,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
           backOff.restored = nowMs - backOff.lastRestoredMs > quietMs ? 1 : backOff.restored + 1
           backOff.lastRestoredMs = nowMs
           const beyond = backOff.restored - freeRestores
-          if (beyond > 0) backOff.undoneUntilMs = nowMs + backOffMs(beyond, time.random())
+          if (beyond > 0) backOff.undoneUntilMs = nowMs + computeBackoffMs(beyond, time.random())
         }
       }
       if (result.requeueAfterMs !== undefined) requeueAfter(key, result.requeueAfterMs)
@@ -179,7 +179,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
       counts.retries++
       if (!restoring) wanted.add(key)
       const capMs = result.kind === "failed" && result.isPermanent ? maxPermanentBackoffMs : undefined
-      const waitMs = backOffMs(backOff.failures++, time.random(), capMs)
+      const waitMs = computeBackoffMs(backOff.failures++, time.random(), capMs)
       const atLeastMs = result.kind === "failed" ? (result.retryAfterMs ?? 0) : 0
       backOff.failedUntilMs = nowMs + Math.max(waitMs, atLeastMs)
       if (result.kind === "failed") failed(key, result.reason)

@@ -1,12 +1,12 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
-import { type ObjectCache, type CacheEntry, createObjectCache, keyOf } from "./object-cache.ts"
+import { type ObjectCache, type CacheEntry, createObjectCache, getCacheKey } from "./object-cache.ts"
 import type { ApiFailure } from "./failure.ts"
-import { isObject, type JsonObject, numberOf, objectAt, parseJson, textOf } from "./json.ts"
+import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "./json.ts"
 import { readLines } from "./lines.ts"
 import { isFailover } from "./shared-connection.ts"
-import { backOffMs, pause, type Time } from "./time.ts"
+import { computeBackoffMs, sleep, type ClientClock } from "./time.ts"
 
 export interface ReflectorEvents<T> {
   /** `value` is undefined if the object was deleted. */
@@ -27,7 +27,7 @@ export interface ReflectorOptions<T> {
   /** Converts an object to the cached value. Returns undefined to ignore the object. */
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
   readonly on: ReflectorEvents<T>
-  readonly time: Time
+  readonly time: ClientClock
 }
 
 /** The result of one list or watch. */
@@ -53,7 +53,7 @@ export class Reflector<T> {
   readonly #cluster: Cluster
   readonly #collection: Collection
   readonly #on: ReflectorEvents<T>
-  readonly #time: Time
+  readonly #time: ClientClock
   readonly #cache: ObjectCache<T>
   readonly #stopped = new AbortController()
   readonly #finished: Promise<void>
@@ -130,7 +130,7 @@ export class Reflector<T> {
         on.unwatchable(outcome.reason)
         on.connected()
         this.#resourceVersion = undefined
-        return pause(this.#time, pollMs * (0.8 + 0.4 * this.#time.random()), this.#stopped.signal)
+        return sleep(this.#time, pollMs * (0.8 + 0.4 * this.#time.random()), this.#stopped.signal)
       case "failed":
         on.disconnected(outcome.reason)
         return this.#backOff(outcome.retryAfterMs)
@@ -140,7 +140,11 @@ export class Reflector<T> {
   }
 
   #backOff(minMs = 0): Promise<void> {
-    return pause(this.#time, Math.max(minMs, backOffMs(this.#failures++, this.#time.random())), this.#stopped.signal)
+    return sleep(
+      this.#time,
+      Math.max(minMs, computeBackoffMs(this.#failures++, this.#time.random())),
+      this.#stopped.signal,
+    )
   }
 
   #failure(reason: string, retryAfterMs?: number): Outcome {
@@ -181,15 +185,15 @@ export class Reflector<T> {
       })
       if (!page.ok) return this.#outcomeOf(page.error)
       version = resourceVersionOf(page.value)
-      const { items, metadata } = objectAt(page.value)
+      const { items, metadata } = getObjectAt(page.value)
       // Some servers encode an empty list as null.
       if (version === "" || !(Array.isArray(items) || items === null))
         return this.#failure("the API server returned a malformed list")
       for (const item of items ?? []) {
-        const key = keyOf(item)
+        const key = getCacheKey(item)
         if (key !== undefined) entries.set(key, this.#cache.convert(key, item as JsonObject))
       }
-      next = textOf(objectAt(metadata)["continue"]) || undefined
+      next = asString(getObjectAt(metadata)["continue"]) || undefined
     } while (next !== undefined)
 
     this.#isPaginated = true
@@ -248,7 +252,7 @@ export class Reflector<T> {
         this.#on.disconnected(`${this.#collection.resource}: the resourceVersion went back from ${from} to ${current}`)
         return this.relist()
       }
-      await pause(this.#time, backOffMs(failures, this.#time.random()), signal)
+      await sleep(this.#time, computeBackoffMs(failures, this.#time.random()), signal)
     }
   }
 
@@ -283,14 +287,14 @@ export class Reflector<T> {
   #applyEvent(event: unknown): Outcome | undefined {
     const malformed = () => this.#failure("the API server sent a malformed watch event")
     if (!isObject(event)) return malformed()
-    const object = objectAt(event, "object")
+    const object = getObjectAt(event, "object")
     if (event["type"] === "ERROR") {
-      const status = numberOf(object["code"])
+      const status = asNumber(object["code"])
       if (status === 504) this.#resourceVersion = undefined
-      return status === 410 ? { kind: "expired" } : this.#failure(textOf(object["message"]) || `status ${status}`)
+      return status === 410 ? { kind: "expired" } : this.#failure(asString(object["message"]) || `status ${status}`)
     }
     const version = resourceVersionOf(object)
-    const key = keyOf(object)
+    const key = getCacheKey(object)
     if (version === "") return malformed()
     if (event["type"] !== "BOOKMARK") {
       if (key === undefined) return malformed()
@@ -303,4 +307,4 @@ export class Reflector<T> {
   }
 }
 
-const resourceVersionOf = (object: unknown): string => textOf(objectAt(object, "metadata")["resourceVersion"])
+const resourceVersionOf = (object: unknown): string => asString(getObjectAt(object, "metadata")["resourceVersion"])

@@ -2,15 +2,15 @@ import { isDeepStrictEqual } from "node:util"
 import type { DesiredServiceConditions, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { isObject, listOf, objectAt } from "./json.ts"
-import type { Log } from "./log.ts"
-import { uidOf } from "./metadata.ts"
+import { isObject, asArray, getObjectAt } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { getUid } from "./metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { StatusWriter } from "./status-write.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 /** Reconciles individual conditions of Services. Skips a Service that is not cached or has another UID. */
-export function createServiceConditionWriter(writer: StatusWriter, log: Log, time: Time) {
+export function createServiceConditionWriter(writer: StatusWriter, log: ClientLog, time: ClientClock) {
   const reconciler = startReconciler({ description: "conditions of Services", workers: 1, reconcile, log, time })
   /** The desired conditions, by condition type. */
   const desired = new Map<string, DesiredServiceConditions["services"]>()
@@ -18,11 +18,11 @@ export function createServiceConditionWriter(writer: StatusWriter, log: Log, tim
   async function reconcile(key: string): Promise<ReconcileResult> {
     const service = writer.newest(key)
     if (service === undefined) return { kind: "done", hasWritten: false }
-    const present = listOf(objectAt(service, "status")["conditions"]).filter(isObject)
+    const present = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
     const changed: Record<string, ServiceCondition> = {}
     for (const [type, services] of desired) {
       const wanted = services.get(key)
-      if (wanted === undefined || uidOf(service) !== wanted.uid) continue
+      if (wanted === undefined || getUid(service) !== wanted.uid) continue
       const entry = present.find((each) => each["type"] === type)
       if (Object.entries(wanted.condition).some(([field, value]) => entry?.[field] !== value))
         changed[type] = wanted.condition

@@ -5,7 +5,7 @@ import { serviceReportSpec } from "../resources/service-report.ts"
 import { serviceReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { type SpeakerReportsOptions, createReportWriter } from "./speaker-reports.ts"
-import { microTimestamp } from "./time.ts"
+import { formatMicroTimestamp } from "./time.ts"
 
 const maxMessageLength = 1024
 
@@ -18,7 +18,7 @@ function specOf({ nodeName, findings }: ServiceReport, wallMs: number): JsonObje
     const [namespace, name] = service.split("/")
     return omitUndefined({ namespace, name, uid, reason, message: message.slice(0, maxMessageLength), nodes })
   })
-  return { node: nodeName, renewTime: microTimestamp(wallMs), findings: named }
+  return { node: nodeName, renewTime: formatMicroTimestamp(wallMs), findings: named }
 }
 
 /** Parses a ServiceReport. Returns undefined if it violates the schema. */

@@ -1,7 +1,7 @@
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { isObject, type JsonObject, listOf, objectAt, textMap, textOf, textsOf } from "./json.ts"
-import { ownedBy, type OwnerReference, uidOf, versionOf } from "./metadata.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray } from "./json.ts"
+import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 
 /** Selects ServiceL2Status or ServiceBGPStatus. */
 
@@ -34,7 +34,7 @@ export interface StatusPlan {
   readonly writeStatus: boolean
 }
 
-export interface DesiredStatus {
+export interface DesiredStatusObject {
   readonly kind: StatusKind
   readonly nodeName: string
   readonly service: ServiceKey
@@ -47,7 +47,7 @@ export interface DesiredStatus {
  * manages only its own.
  */
 export function planStatus(
-  wanted: DesiredStatus,
+  wanted: DesiredStatusObject,
   objects: readonly StatusObject[],
   owner: OwnerReference | undefined,
 ): StatusPlan {
@@ -63,7 +63,7 @@ export function planStatus(
     delete: surplus,
     keep,
     create: list !== undefined && keep === undefined,
-    ownerReferences: keep && ownedBy(keep.ownerReferences, owner),
+    ownerReferences: keep && withOwnerReference(keep.ownerReferences, owner),
     writeStatus: keep !== undefined && !matches(keep.status, wanted),
   }
 }
@@ -71,21 +71,21 @@ export function planStatus(
 export const isEmptyPlan = (plan: StatusPlan): boolean =>
   plan.delete.length === 0 && !plan.create && plan.ownerReferences === undefined && !plan.writeStatus
 
-const mayBecome = ({ node, service }: StatusObject["status"], wanted: DesiredStatus) =>
+const mayBecome = ({ node, service }: StatusObject["status"], wanted: DesiredStatusObject) =>
   (node === "" || node === wanted.nodeName) && (service === "" || service === wanted.service)
 
-const matches = ({ node, service, list }: StatusObject["status"], wanted: DesiredStatus) =>
+const matches = ({ node, service, list }: StatusObject["status"], wanted: DesiredStatusObject) =>
   node === wanted.nodeName && service === wanted.service && isSameList(list, wanted.list ?? [])
 
 export const isSameList = (a: readonly string[], b: readonly string[]) =>
   a.length === b.length && a.every((item, i) => item === b[i])
 
-export function labelsFor({ nodeName, service }: DesiredStatus): Readonly<Record<string, string>> {
+export function buildStatusLabels({ nodeName, service }: DesiredStatusObject): Readonly<Record<string, string>> {
   const [namespace = "", name = ""] = service.split("/")
   return { [statusLabels.node]: nodeName, [statusLabels.name]: name, [statusLabels.namespace]: namespace }
 }
 
-export function statusFor({ kind, nodeName, service, list = [] }: DesiredStatus): JsonObject {
+export function buildStatusFields({ kind, nodeName, service, list = [] }: DesiredStatusObject): JsonObject {
   const [serviceNamespace, serviceName] = service.split("/")
   const more =
     kind === "bgp" ? { peers: list } : { interfaces: list.length > 0 ? list.map((name) => ({ name })) : null }
@@ -94,26 +94,26 @@ export function statusFor({ kind, nodeName, service, list = [] }: DesiredStatus)
 
 /** Parses a status object. Returns undefined if one of its three labels is missing. */
 export function parseStatusObject(kind: StatusKind, object: JsonObject): StatusObject | undefined {
-  const metadata = objectAt(object, "metadata")
-  const labels = textMap(metadata["labels"])
+  const metadata = getObjectAt(object, "metadata")
+  const labels = asStringMap(metadata["labels"])
   const [node, name, namespace] = [labels[statusLabels.node], labels[statusLabels.name], labels[statusLabels.namespace]]
   if (!node || !name || !namespace) return undefined
-  const status = objectAt(object, "status")
+  const status = getObjectAt(object, "status")
   const { serviceName, serviceNamespace } = status
   const list =
     kind === "bgp"
-      ? textsOf(status["peers"])
-      : listOf(status["interfaces"])
+      ? asStringArray(status["peers"])
+      : asArray(status["interfaces"])
           .filter(isObject)
-          .map((entry) => textOf(entry["name"]))
-  const service = serviceName || serviceNamespace ? `${textOf(serviceNamespace)}/${textOf(serviceName)}` : ""
+          .map((entry) => asString(entry["name"]))
+  const service = serviceName || serviceNamespace ? `${asString(serviceNamespace)}/${asString(serviceName)}` : ""
   return {
-    name: textOf(metadata["name"]),
-    uid: uidOf(object),
-    resourceVersion: versionOf(object),
+    name: asString(metadata["name"]),
+    uid: getUid(object),
+    resourceVersion: getResourceVersion(object),
     node,
     service: `${namespace}/${name}`,
-    ownerReferences: listOf(metadata["ownerReferences"]),
-    status: { node: textOf(status["node"]), service, list },
+    ownerReferences: asArray(metadata["ownerReferences"]),
+    status: { node: asString(status["node"]), service, list },
   }
 }

@@ -6,25 +6,25 @@ import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, metallbCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Feed } from "./feed.ts"
-import { type JsonObject, objectAt, textOf } from "./json.ts"
-import type { Log } from "./log.ts"
-import { isAtLeast } from "./metadata.ts"
+import { type JsonObject, getObjectAt, asString } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { isVersionAtLeast } from "./metadata.ts"
 import type { OwnPod } from "./own-pod.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
-  labelsFor,
+  buildStatusLabels,
   isEmptyPlan,
   type StatusPlan,
   planStatus,
   isSameList,
-  statusFor,
+  buildStatusFields,
   type StatusKind,
   statusLabels,
   type StatusObject,
   parseStatusObject,
-  type DesiredStatus,
+  type DesiredStatusObject,
 } from "./service-status-plan.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 export interface ServiceStatusesOptions {
   readonly kind: StatusKind
@@ -32,8 +32,8 @@ export interface ServiceStatusesOptions {
   readonly namespace: string
   readonly ownPod: OwnPod
   readonly feed: (collection: Collection, keep: (object: JsonObject) => StatusObject | undefined) => Feed<StatusObject>
-  readonly log: Log
-  readonly time: Time
+  readonly log: ClientLog
+  readonly time: ClientClock
 }
 
 const kinds = {
@@ -75,7 +75,7 @@ export function createServiceStatusWriter({
     const list = desired.services.get(service)
     const { nodeName } = desired
     const none = list === undefined || (kind === "bgp" && list.length === 0)
-    const wanted: DesiredStatus = { kind, nodeName, service, list: none ? undefined : list }
+    const wanted: DesiredStatusObject = { kind, nodeName, service, list: none ? undefined : list }
     const owner = none ? ok(undefined) : await ownPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
     const checked = await refreshWritten(service, signal)
@@ -109,7 +109,7 @@ export function createServiceStatusWriter({
 
   async function perform(
     plan: StatusPlan,
-    wanted: DesiredStatus,
+    wanted: DesiredStatusObject,
     owner: Parameters<typeof planStatus>[2],
     signal: AbortSignal,
   ): Promise<Result<void, ApiFailure>> {
@@ -123,7 +123,7 @@ export function createServiceStatusWriter({
       const metadata: JsonObject = omitUndefined({
         generateName: names.generateName,
         namespace,
-        labels: labelsFor(wanted),
+        labels: buildStatusLabels(wanted),
         ownerReferences: owner && [owner],
       })
       const created = await send({
@@ -150,7 +150,7 @@ export function createServiceStatusWriter({
       path: `${path}/${object.name}/status`,
       resource: `${resource}/status`,
       contentType: mergePatch,
-      body: { metadata: { resourceVersion: object.resourceVersion }, status: statusFor(wanted) },
+      body: { metadata: { resourceVersion: object.resourceVersion }, status: buildStatusFields(wanted) },
     })
     if (!stated.ok) return stated
     remember(wanted.service, stated.value)
@@ -172,10 +172,10 @@ export function createServiceStatusWriter({
   }
 
   function remember(service: ServiceKey, response: unknown): StatusObject | undefined {
-    const object = parseStatusObject(kind, objectAt(response))
+    const object = parseStatusObject(kind, getObjectAt(response))
     if (object === undefined) return undefined
     const cached = ofService.get(service)?.get(object.name)
-    if (cached?.uid === object.uid && isAtLeast(cached.resourceVersion, object.resourceVersion)) return object
+    if (cached?.uid === object.uid && isVersionAtLeast(cached.resourceVersion, object.resourceVersion)) return object
     const ours = written.get(service) ?? new Map<string, StatusObject & { readonly readMs: number }>()
     written.set(service, ours.set(object.name, { ...object, readMs: time.monotonicMs() }))
     return object
@@ -191,10 +191,10 @@ export function createServiceStatusWriter({
     // The layer 2 announcer also deletes stale objects of other nodes, so it watches all.
     const mine = kind === "bgp" ? { labelSelector: `${statusLabels.node}=${nodeName}` } : {}
     const started = feed({ ...metallbCollection(namespace, names.resource, names.kind), ...mine }, (object) => {
-      if (textOf(objectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
+      if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
       const found = parseStatusObject(kind, object)
       if (found === undefined)
-        log.error(`${names.kind} ${textOf(objectAt(object, "metadata")["name"])} lacks a label; it is ignored`, {
+        log.error(`${names.kind} ${asString(getObjectAt(object, "metadata")["name"])} lacks a label; it is ignored`, {
           labels: Object.values(statusLabels),
         })
       return found
@@ -221,7 +221,7 @@ export function createServiceStatusWriter({
     ofService.set(service, (ofService.get(service) ?? new Map<string, StatusObject>()).set(name, object))
     const own = written.get(service)?.get(name)
     // Our write overrides the cache until the watch delivers that version or a newer one.
-    if (own && (own.uid !== object.uid || isAtLeast(object.resourceVersion, own.resourceVersion)))
+    if (own && (own.uid !== object.uid || isVersionAtLeast(object.resourceVersion, own.resourceVersion)))
       forgetWritten(service, name)
     reconciler.add(service)
   }

@@ -8,20 +8,20 @@ import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, sessionStateCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Feed } from "./feed.ts"
-import { type JsonObject, objectAt, textMap } from "./json.ts"
-import type { Log } from "./log.ts"
-import { ownedBy, type OwnerReference, uidOf, versionOf } from "./metadata.ts"
+import { type JsonObject, getObjectAt, asStringMap } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 import type { OwnPod } from "./own-pod.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import { type Time, timestamp } from "./time.ts"
+import { type ClientClock, formatTimestamp } from "./time.ts"
 
 export interface SessionStatesOptions {
   readonly cluster: Cluster
   readonly namespace: string
   readonly ownPod: OwnPod
   readonly feed: (collection: Collection, keep: (object: JsonObject) => JsonObject) => Feed<JsonObject>
-  readonly log: Log
-  readonly time: Time
+  readonly log: ClientLog
+  readonly time: ClientClock
 }
 
 const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as const
@@ -54,7 +54,7 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
     const send: Round["send"] = async (request) => {
       const response = await cluster.request({ ...request, signal })
       if (response.ok) hasWritten ||= request.verb !== "get"
-      return response.ok ? ok(objectAt(response.value)) : response
+      return response.ok ? ok(getObjectAt(response.value)) : response
     }
     const wanted = wantedFor(name, desired)
     if (wanted === undefined) {
@@ -80,7 +80,7 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
       name,
       namespace,
       labels: wanted.labels,
-      ownerReferences: ownedBy([], owner),
+      ownerReferences: withOwnerReference([], owner),
     })
     return send({ verb: "create", path, resource, body: { apiVersion, kind, metadata, spec: {} } })
   }
@@ -89,12 +89,12 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
     { name, wanted: { labels }, owner, send }: Round,
     object: JsonObject,
   ): Promise<Result<JsonObject, ApiFailure>> {
-    const metadata = objectAt(object, "metadata")
-    const present = textMap(metadata["labels"])
-    const ownerReferences = ownedBy(metadata["ownerReferences"], owner)
+    const metadata = getObjectAt(object, "metadata")
+    const present = asStringMap(metadata["labels"])
+    const ownerReferences = withOwnerReference(metadata["ownerReferences"], owner)
     const right = Object.entries(labels).every(([label, value]) => present[label] === value)
     if (right && ownerReferences === undefined) return ok(object)
-    const patch: JsonObject = omitUndefined({ resourceVersion: versionOf(object), labels, ownerReferences })
+    const patch: JsonObject = omitUndefined({ resourceVersion: getResourceVersion(object), labels, ownerReferences })
     const body = { metadata: patch }
     return send({ verb: "patch", path: `${path}/${name}`, resource, contentType: mergePatch, body })
   }
@@ -103,7 +103,7 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
     { name, wanted: { status }, send }: Round,
     object: JsonObject,
   ): Promise<Result<JsonObject, ApiFailure>> {
-    const present = objectAt(object, "status")
+    const present = getObjectAt(object, "status")
     if (isDeepStrictEqual({ ...present }, status)) return ok(object)
     const gone = Object.fromEntries(Object.keys(present).map((field) => [field, null]))
     return send({
@@ -111,14 +111,14 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
       path: `${path}/${name}/status`,
       resource: `${resource}/status`,
       contentType: mergePatch,
-      body: { metadata: { resourceVersion: versionOf(object) }, status: { ...gone, ...status } },
+      body: { metadata: { resourceVersion: getResourceVersion(object) }, status: { ...gone, ...status } },
     })
   }
 
   async function remove(name: string, send: Round["send"]): Promise<Result<void, ApiFailure>> {
     const cached = following?.values.get(`${namespace}/${name}`)
     if (cached === undefined) return ok(undefined)
-    const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid: uidOf(cached) } }
+    const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid: getUid(cached) } }
     const deleted = await send({ verb: "delete", path: `${path}/${name}`, resource, body })
     return deleted.ok || isNotFound(deleted.error) ? ok(undefined) : deleted
   }
@@ -157,7 +157,7 @@ const nameIn = (key: string): string => key.slice(key.indexOf("/") + 1)
 
 /** Returns the fields that the reconciler repairs. */
 function reconciledFields(object: JsonObject): JsonObject {
-  const { labels, ownerReferences, uid } = objectAt(object, "metadata")
+  const { labels, ownerReferences, uid } = getObjectAt(object, "metadata")
   return { metadata: { labels, ownerReferences, uid }, status: object["status"] }
 }
 
@@ -196,7 +196,7 @@ function statusFor(node: string, peerName: string, session: SessionState): JsonO
     peer,
     vrf,
     peerName,
-    establishedSince: establishedSinceMs === undefined ? undefined : timestamp(establishedSinceMs),
+    establishedSince: establishedSinceMs === undefined ? undefined : formatTimestamp(establishedSinceMs),
     lastError: lastError?.slice(0, maxErrorLength),
   })
 }

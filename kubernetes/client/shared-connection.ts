@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises"
 import type { TLSSocket } from "node:tls"
 import { dial } from "./dial.ts"
 import type { HttpResponse, HttpRequest, ClientTls } from "./exchange.ts"
-import { pause, type Time } from "./time.ts"
+import { sleep, type ClientClock } from "./time.ts"
 
 /** A health check waits this long for the PING acknowledgement, plus twice the last round-trip time. */
 const healthTimeoutMs = 200
@@ -28,7 +28,7 @@ const connectionWindowBytes = 1024 * streamWindowBytes
 export class SharedConnection {
   readonly #server: URL
   readonly #tls: ClientTls
-  readonly #time: Time
+  readonly #time: ClientClock
   /** Resolves to undefined if the server does not support HTTP/2. */
   #current: Promise<Session | undefined> | undefined
   readonly #closed = new AbortController()
@@ -39,7 +39,7 @@ export class SharedConnection {
   /** The current session, and older sessions that still have requests. */
   readonly #all = new Set<Session>()
 
-  constructor(server: URL, tls: ClientTls, time: Time) {
+  constructor(server: URL, tls: ClientTls, time: ClientClock) {
     this.#server = server
     this.#tls = tls
     this.#time = time
@@ -76,7 +76,7 @@ export class SharedConnection {
     const acknowledged = session.probe()
     // The acknowledgement can queue behind a long response.
     const isAlive = () => acknowledged.aborted || session.socket.bytesRead !== bytesRead
-    await pause(this.#time, healthTimeoutMs + 2 * session.roundTripMs, acknowledged)
+    await sleep(this.#time, healthTimeoutMs + 2 * session.roundTripMs, acknowledged)
     // If this process was stalled, the acknowledgement may still be unread.
     await setImmediate()
     if (isAlive()) return
@@ -144,13 +144,13 @@ class Session {
   readonly socket: TLSSocket
   /** The round-trip time that the last health check measured. */
   roundTripMs = 0
-  readonly #time: Time
+  readonly #time: ClientClock
   readonly #requests = new Set<ClientHttp2Stream>()
   #unansweredPings = 0
   #pendingProbe: AbortSignal | undefined
   #stopPings = () => {}
 
-  constructor(origin: string, socket: TLSSocket, time: Time) {
+  constructor(origin: string, socket: TLSSocket, time: ClientClock) {
     // This listener must run before Node's own, which would treat a truncated response as complete.
     socket.once("close", () => {
       for (const stream of this.#requests) if (!stream.closed) stream.destroy(broken())

@@ -4,7 +4,7 @@ import { silentNodeReportSpec } from "../resources/silent-node-report.ts"
 import { silentNodeCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { type SpeakerReportsOptions, createReportWriter } from "./speaker-reports.ts"
-import { microTimestamp } from "./time.ts"
+import { formatMicroTimestamp } from "./time.ts"
 
 /** Writes this node's SilentNodeReport. */
 export const createSilentNodeReportWriter = (options: SpeakerReportsOptions) =>
@@ -14,7 +14,7 @@ function specOf({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, n
   const sinceMs = Math.max(0, nowMs - wallMs)
   return {
     node: nodeName,
-    renewTime: microTimestamp(nowMs),
+    renewTime: formatMicroTimestamp(nowMs),
     silent: [...silentForMs].map(([node, forMs]) => ({ node, forMilliseconds: Math.round(forMs + sinceMs) })),
     answered,
   }

@@ -3,18 +3,18 @@ import { isNotFound } from "./failure.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
-import { hedge } from "./hedge.ts"
+import { sendHedged } from "./hedge.ts"
 import type { JsonObject } from "./json.ts"
-import type { Log } from "./log.ts"
+import type { ClientLog } from "./log.ts"
 import type { OwnPod } from "./own-pod.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 export interface SpeakerReportsOptions {
   readonly cluster: Cluster
   readonly namespace: string
   readonly ownPod: OwnPod
-  readonly log: Log
-  readonly time: Time
+  readonly log: ClientLog
+  readonly time: ClientClock
 }
 
 /** Creates a writer for a report object that is named after this node. With `isUrgent`, a hanging write is repeated. */
@@ -48,7 +48,7 @@ export function createReportWriter<Report extends { readonly nodeName: string }>
         },
         signal,
       })
-    const response = await (isUrgent ? hedge(send, time, signal) : send(signal))
+    const response = await (isUrgent ? sendHedged(send, time, signal) : send(signal))
     if (response.ok) return { kind: "done", hasWritten: true }
     const { error } = response
     if (isNotFound(error))

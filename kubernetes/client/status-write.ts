@@ -4,23 +4,27 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "./json.ts"
-import { isAtLeast, uidOf, versionOf } from "./metadata.ts"
-import { type Time, timestamp } from "./time.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
+import { isVersionAtLeast, getUid, getResourceVersion } from "./metadata.ts"
+import { type ClientClock, formatTimestamp } from "./time.ts"
 
 /**
  * Writes a Service's addresses and annotations with one PUT on `services/status`, guarded by the resourceVersion of the
  * decision. The controller has no right to update `services` itself.
  */
-export function statusWriter(cluster: Cluster, time: Time, known: (key: string) => JsonObject | undefined) {
+export function createStatusWriter(
+  cluster: Cluster,
+  time: ClientClock,
+  known: (key: string) => JsonObject | undefined,
+) {
   // Results of our own writes, until the watch catches up.
   const written = new Map<string, JsonObject>()
 
   async function write(wanted: ServiceStatusWrite): Promise<WriteOutcome> {
     const current = await read(wanted)
     if ("kind" in current) return current
-    if (uidOf(current.object) !== wanted.uid) return { kind: "gone" }
-    if (versionOf(current.object) !== wanted.resourceVersion) return { kind: "conflict" }
+    if (getUid(current.object) !== wanted.uid) return { kind: "gone" }
+    if (getResourceVersion(current.object) !== wanted.resourceVersion) return { kind: "conflict" }
     return put(wanted.key, withStatus(current.object, wanted, time.wallMs()))
   }
 
@@ -37,11 +41,11 @@ export function statusWriter(cluster: Cluster, time: Time, known: (key: string) 
     const cached = known(key)
     if (
       cached !== undefined &&
-      uidOf(cached) === uidOf(response.value) &&
-      !isAtLeast(versionOf(cached), versionOf(response.value))
+      getUid(cached) === getUid(response.value) &&
+      !isVersionAtLeast(getResourceVersion(cached), getResourceVersion(response.value))
     )
       written.set(key, response.value)
-    return { kind: "written", resourceVersion: versionOf(response.value) }
+    return { kind: "written", resourceVersion: getResourceVersion(response.value) }
   }
 
   /** Returns the result of our last write, or else the cached Service. */
@@ -52,10 +56,10 @@ export function statusWriter(cluster: Cluster, time: Time, known: (key: string) 
     resourceVersion,
   }: ServiceStatusWrite): Promise<{ readonly object: JsonObject } | WriteOutcome> {
     const candidates = [written.get(key), known(key)].filter((object) => object !== undefined)
-    const match = candidates.find((object) => versionOf(object) === resourceVersion) ?? candidates.at(-1)
+    const match = candidates.find((object) => getResourceVersion(object) === resourceVersion) ?? candidates.at(-1)
     if (match !== undefined) return { object: match }
     const got = await cluster.request({ verb: "get", path: pathOf(key), resource: "services" })
-    return got.ok ? { object: objectAt(got.value) } : outcomeOf(got.error)
+    return got.ok ? { object: getObjectAt(got.value) } : outcomeOf(got.error)
   }
 
   return {
@@ -69,13 +73,17 @@ export function statusWriter(cluster: Cluster, time: Time, known: (key: string) 
       const own = written.get(key)
       if (own === undefined) return
       // Our write overrides the cache until the watch delivers that version or a newer one.
-      if (object === undefined || uidOf(object) !== uidOf(own) || isAtLeast(versionOf(object), versionOf(own)))
+      if (
+        object === undefined ||
+        getUid(object) !== getUid(own) ||
+        isVersionAtLeast(getResourceVersion(object), getResourceVersion(own))
+      )
         written.delete(key)
     },
   }
 }
 
-export type StatusWriter = ReturnType<typeof statusWriter>
+export type StatusWriter = ReturnType<typeof createStatusWriter>
 type Conditions = NonNullable<ServiceStatusWrite["conditions"]>
 
 function pathOf(key: ServiceKey): string {
@@ -87,18 +95,18 @@ const changedStatus = (service: JsonObject, change: JsonObject): JsonObject => (
   ...service,
   apiVersion: "v1",
   kind: "Service",
-  status: { ...objectAt(service, "status"), ...change },
+  status: { ...getObjectAt(service, "status"), ...change },
 })
 
 /** Returns the Service with the desired status. Ingress entries that stay keep their other fields, such as `ipMode`. */
 export function withStatus(service: JsonObject, wanted: ServiceStatusWrite, wallMs: number): JsonObject {
   const { ingress, annotations, conditions } = wanted
   const same = (ip: string) => parseIp(ip) ?? ip
-  const entries = listOf(objectAt(service, "status", "loadBalancer")["ingress"]).filter(isObject)
-  const next = ingress.map((ip) => entries.find((entry) => same(textOf(entry["ip"])) === same(ip)) ?? { ip })
+  const entries = asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).filter(isObject)
+  const next = ingress.map((ip) => entries.find((entry) => same(asString(entry["ip"])) === same(ip)) ?? { ip })
   const metadata = {
-    ...objectAt(service, "metadata"),
-    annotations: merged(objectAt(service, "metadata", "annotations"), annotations),
+    ...getObjectAt(service, "metadata"),
+    annotations: merged(getObjectAt(service, "metadata", "annotations"), annotations),
   }
   return changedStatus(
     { ...service, metadata },
@@ -110,8 +118,8 @@ export function withStatus(service: JsonObject, wanted: ServiceStatusWrite, wall
 }
 
 function withConditions(service: JsonObject, wanted: Conditions, wallMs: number): readonly unknown[] {
-  const present = listOf(objectAt(service, "status")["conditions"])
-  const others = present.filter((entry) => !(isObject(entry) && Object.hasOwn(wanted, textOf(entry["type"]))))
+  const present = asArray(getObjectAt(service, "status")["conditions"])
+  const others = present.filter((entry) => !(isObject(entry) && Object.hasOwn(wanted, asString(entry["type"]))))
   const ours = Object.entries(wanted).flatMap(([type, condition]) => {
     if (condition === undefined) return []
     const before = present.filter(isObject).find((entry) => entry["type"] === type)
@@ -127,8 +135,8 @@ function conditionEntry(
   condition: ServiceCondition,
   wallMs: number,
 ): JsonObject {
-  const stays = before?.["status"] === condition.status && textOf(before["lastTransitionTime"]) !== ""
-  const lastTransitionTime = stays ? before["lastTransitionTime"] : timestamp(wallMs)
+  const stays = before?.["status"] === condition.status && asString(before["lastTransitionTime"]) !== ""
+  const lastTransitionTime = stays ? before["lastTransitionTime"] : formatTimestamp(wallMs)
   return { ...before, type, ...condition, lastTransitionTime }
 }
 

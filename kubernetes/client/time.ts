@@ -1,5 +1,5 @@
 /** Clocks, timers and randomness, which tests can replace. */
-export interface Time {
+export interface ClientClock {
   /** Milliseconds since 1970, for Kubernetes timestamps. */
   wallMs(): number
   /** Milliseconds on a monotonic clock. */
@@ -10,7 +10,7 @@ export interface Time {
 }
 
 /** The system's clocks, timers and random numbers. */
-export const realTime: Time = {
+export const systemClock: ClientClock = {
   wallMs: Date.now,
   monotonicMs: () => performance.now(),
   after(delayMs, run) {
@@ -21,7 +21,7 @@ export const realTime: Time = {
 }
 
 /** Resolves after the delay, or at once when the signal aborts. */
-export function pause(time: Time, delayMs: number, signal: AbortSignal): Promise<void> {
+export function sleep(time: ClientClock, delayMs: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     const done = () => {
@@ -35,12 +35,12 @@ export function pause(time: Time, delayMs: number, signal: AbortSignal): Promise
 }
 
 /** Returns the delay before retry `n` (from 0): 0.25 s · 2ⁿ up to the cap, with ±20 % jitter. */
-export function backOffMs(n: number, random: number, capMs = 30_000): number {
+export function computeBackoffMs(n: number, random: number, capMs = 30_000): number {
   return Math.min(250 * 2 ** n, capMs) * (0.8 + 0.4 * random)
 }
 
 /** Formats Unix milliseconds as `metav1.Time`, in whole seconds. */
-export const timestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z")
+export const formatTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z")
 
 /** Formats Unix milliseconds as `metav1.MicroTime`. */
-export const microTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace("Z", "000Z")
+export const formatMicroTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace("Z", "000Z")

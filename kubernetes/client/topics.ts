@@ -2,30 +2,30 @@ import type { ClusterHandlers } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { SliceFacts } from "./facts/endpoints.ts"
 import type { FeedConnection, Feed } from "./feed.ts"
-import type { Time } from "./time.ts"
+import type { ClientClock } from "./time.ts"
 
 /** A stream of notifications: the current state on subscription, then every change. */
 export interface Topic {
   ready(): boolean
   connections(): readonly FeedConnection[]
   /** Returns notifications that replay the current state. */
-  now(): Iterable<Notification>
+  now(): Iterable<TopicNotification>
   listeners: Set<TopicListener>
 }
 
 /** A function that delivers one change to a subscriber's handlers. */
-export type Notification = (on: ClusterHandlers) => void
+export type TopicNotification = (on: ClusterHandlers) => void
 
 export interface TopicListener {
-  notify(notification: Notification): void
+  notify(notification: TopicNotification): void
   ready(): void
   connection(): void
 }
 
 /** Creates a topic with one notification per object. */
-export function objectTopic<T>(
+export function createObjectTopic<T>(
   feed: Feed<T>,
-  toNotification: (key: string, value: T | undefined) => Notification,
+  toNotification: (key: string, value: T | undefined) => TopicNotification,
 ): Topic {
   const topic: Topic = {
     ready: () => feed.listed,
@@ -45,7 +45,7 @@ export function objectTopic<T>(
  * Creates a topic that merges the EndpointSlices of each Service. With `services`, it covers only the Services in that
  * feed.
  */
-export function endpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>): Topic {
+export function createEndpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>): Topic {
   const slicesOf = new Map<ServiceKey, Set<string>>()
   const serviceOf = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
@@ -58,7 +58,7 @@ export function endpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>)
     listeners: new Set(),
   }
 
-  function toNotification(key: ServiceKey): Notification {
+  function toNotification(key: ServiceKey): TopicNotification {
     const slices = [...(slicesOf.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => feed.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
@@ -114,8 +114,12 @@ export function endpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>)
 const burstMs = 25
 
 /** Creates a debounced topic that delivers a full snapshot, once all feeds are listed. */
-export function wholeSetTopic(feeds: readonly Feed<unknown>[], toNotification: () => Notification, time: Time): Topic {
-  let latest: Notification | undefined
+export function createWholeSetTopic(
+  feeds: readonly Feed<unknown>[],
+  toNotification: () => TopicNotification,
+  time: ClientClock,
+): Topic {
+  let latest: TopicNotification | undefined
   let cancel: (() => void) | undefined
   const complete = () => feeds.every((feed) => feed.listed)
   const topic: Topic = {
@@ -149,7 +153,7 @@ export function wholeSetTopic(feeds: readonly Feed<unknown>[], toNotification: (
   return topic
 }
 
-function notifyAll(topic: Topic, notification: Notification): void {
+function notifyAll(topic: Topic, notification: TopicNotification): void {
   for (const listener of topic.listeners) listener.notify(notification)
 }
 function readyAll(topic: Topic): void {

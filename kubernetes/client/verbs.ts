@@ -1,5 +1,5 @@
 /** The HTTP method of each Kubernetes verb. */
-export const methods = {
+export const httpMethodsByVerb = {
   get: "GET",
   list: "GET",
   watch: "GET",
@@ -9,4 +9,4 @@ export const methods = {
   delete: "DELETE",
 } as const
 
-export type Verb = keyof typeof methods
+export type Verb = keyof typeof httpMethodsByVerb

@@ -1,18 +1,23 @@
 import type { ClusterHandlers } from "../../config/cluster-api.ts"
-import type { Log } from "./log.ts"
-import type { Notification, Topic } from "./topics.ts"
+import type { ClientLog } from "./log.ts"
+import type { TopicNotification, Topic } from "./topics.ts"
 
 /**
  * Subscribes to topics: delivers the current state, then `synced`, then every change. No handler is called
  * synchronously, or after `stop`.
  */
-export function joinTopics(topics: readonly Topic[], on: ClusterHandlers, server: string, log: Log): { stop(): void } {
+export function joinTopics(
+  topics: readonly Topic[],
+  on: ClusterHandlers,
+  server: string,
+  log: ClientLog,
+): { stop(): void } {
   let synced = false
   let stopped = false
   let connected: boolean | undefined
 
   // A handler that throws must not end the watch for the others.
-  const call: (notification: Notification) => void = (notification) => {
+  const call: (notification: TopicNotification) => void = (notification) => {
     if (stopped) return
     try {
       notification(on)

@@ -1,8 +1,8 @@
-import { bfdProfile as spec } from "../../config/resources/bfd-profile.ts"
-import { noStatus } from "./fields.ts"
+import { bfdProfileSchema as spec } from "../../config/resources/bfd-profile.ts"
+import { emptyStatusSchema } from "./fields.ts"
 import type { ResourceKind } from "./kind.ts"
 
-export const bfdProfile: ResourceKind = {
+export const bfdProfileKind: ResourceKind = {
   kind: "BFDProfile",
   plural: "bfdprofiles",
   singular: "bfdprofile",
@@ -11,7 +11,7 @@ export const bfdProfile: ResourceKind = {
       name: "v1beta1",
       description: "Settings for BFD sessions (RFC 5880). BGPPeers refer to a profile by name.",
       storage: true,
-      properties: { spec, status: noStatus("BFDProfile") },
+      properties: { spec, status: emptyStatusSchema("BFDProfile") },
       columns: [
         { name: "Passive Mode", path: ".spec.passiveMode", type: "boolean" },
         { name: "Transmit Interval", path: ".spec.transmitInterval", type: "integer" },

@@ -1,8 +1,8 @@
-import { bgpAdvertisement as spec } from "../../config/resources/bgp-advertisement.ts"
-import { noStatus } from "./fields.ts"
+import { bgpAdvertisementSchema as spec } from "../../config/resources/bgp-advertisement.ts"
+import { emptyStatusSchema } from "./fields.ts"
 import type { ResourceKind } from "./kind.ts"
 
-export const bgpAdvertisement: ResourceKind = {
+export const bgpAdvertisementKind: ResourceKind = {
   kind: "BGPAdvertisement",
   plural: "bgpadvertisements",
   singular: "bgpadvertisement",
@@ -11,7 +11,7 @@ export const bgpAdvertisement: ResourceKind = {
       name: "v1beta1",
       description: "Announces the addresses of pools to BGP peers.",
       storage: true,
-      properties: { spec, status: noStatus("BGPAdvertisement") },
+      properties: { spec, status: emptyStatusSchema("BGPAdvertisement") },
       columns: [
         { name: "IPAddressPools", path: ".spec.ipAddressPools", type: "string" },
         { name: "IPAddressPool Selectors", path: ".spec.ipAddressPoolSelectors", type: "string" },

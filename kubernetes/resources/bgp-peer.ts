@@ -1,26 +1,26 @@
-import { bgpPeer as v1beta2 } from "../../config/resources/bgp-peer.ts"
-import { integer, labels, list, object, text } from "../../config/resources/schema.ts"
-import { noStatus } from "./fields.ts"
+import { bgpPeerSchema as v1beta2 } from "../../config/resources/bgp-peer.ts"
+import { integerField, labelsField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
+import { emptyStatusSchema } from "./fields.ts"
 import type { PrinterColumn, ResourceKind } from "./kind.ts"
 
-const legacySelector = object(
+const legacySelector = objectField(
   {},
   {
-    matchExpressions: list(
-      object({}, { key: text(), operator: text(), values: list(text(), { minItems: 1 }) }, [
-        "key",
-        "operator",
-        "values",
-      ]),
+    matchExpressions: arrayField(
+      objectField(
+        {},
+        { key: stringField(), operator: stringField(), values: arrayField(stringField(), { minItems: 1 }) },
+        ["key", "operator", "values"],
+      ),
     ),
-    matchLabels: labels(),
+    matchLabels: labelsField(),
   },
 )
 
 const { bfdProfile, ebgpMultiHop, holdTime, keepaliveTime, myASN, nodeSelectors, password } = v1beta2.properties
 const { peerASN, peerAddress, routerID, sourceAddress } = v1beta2.properties
 
-const v1beta1 = object(
+const v1beta1 = objectField(
   "The settings of the BGP session.",
   {
     bfdProfile,
@@ -28,11 +28,11 @@ const v1beta1 = object(
     holdTime,
     keepaliveTime,
     myASN,
-    nodeSelectors: list(legacySelector, nodeSelectors.description),
+    nodeSelectors: arrayField(legacySelector, nodeSelectors.description),
     password,
     peerASN,
     peerAddress,
-    peerPort: integer({ minimum: 0, maximum: 16384, description: "TCP port of the peer." }),
+    peerPort: integerField({ minimum: 0, maximum: 16384, description: "TCP port of the peer." }),
     routerID,
     sourceAddress,
   },
@@ -46,7 +46,7 @@ const columns: readonly PrinterColumn[] = [
   { name: "Multi Hops", path: ".spec.ebgpMultiHop", type: "string" },
 ]
 
-export const bgpPeer: ResourceKind = {
+export const bgpPeerKind: ResourceKind = {
   kind: "BGPPeer",
   plural: "bgppeers",
   singular: "bgppeer",
@@ -57,14 +57,14 @@ export const bgpPeer: ResourceKind = {
       description: "A BGP router that the nodes open sessions to.",
       storage: false,
       deprecationWarning: "v1beta1 is deprecated, please use v1beta2",
-      properties: { spec: v1beta1, status: noStatus("BGPPeer") },
+      properties: { spec: v1beta1, status: emptyStatusSchema("BGPPeer") },
       columns,
     },
     {
       name: "v1beta2",
       description: "A BGP router that the nodes open sessions to.",
       storage: true,
-      properties: { spec: v1beta2, status: noStatus("BGPPeer") },
+      properties: { spec: v1beta2, status: emptyStatusSchema("BGPPeer") },
       columns,
     },
   ],

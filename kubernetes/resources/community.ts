@@ -1,8 +1,8 @@
-import { community as spec } from "../../config/resources/community.ts"
-import { noStatus } from "./fields.ts"
+import { communitySchema as spec } from "../../config/resources/community.ts"
+import { emptyStatusSchema } from "./fields.ts"
 import type { ResourceKind } from "./kind.ts"
 
-export const community: ResourceKind = {
+export const communityKind: ResourceKind = {
   kind: "Community",
   plural: "communities",
   singular: "community",
@@ -11,7 +11,7 @@ export const community: ResourceKind = {
       name: "v1beta1",
       description: "Names for BGP communities.",
       storage: true,
-      properties: { spec, status: noStatus("Community") },
+      properties: { spec, status: emptyStatusSchema("Community") },
       columns: [],
     },
   ],

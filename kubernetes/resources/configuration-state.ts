@@ -1,25 +1,25 @@
-import { choice, integer, list, object, text } from "../../config/resources/schema.ts"
+import { enumField, integerField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
 /** The schema of a `metav1.Condition`. */
-const condition = object(
+const condition = objectField(
   "The condition of one reconciler.",
   {
-    lastTransitionTime: text({ format: "date-time", description: "When this was last reported." }),
-    message: text({ maxLength: 32_768, description: "The error message. Empty if there is no error." }),
-    observedGeneration: integer({
+    lastTransitionTime: stringField({ format: "date-time", description: "When this was last reported." }),
+    message: stringField({ maxLength: 32_768, description: "The error message. Empty if there is no error." }),
+    observedGeneration: integerField({
       format: "int64",
       minimum: 0,
       description: "The generation that was observed.",
     }),
-    reason: text({
+    reason: stringField({
       minLength: 1,
       maxLength: 1024,
       pattern: "^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$",
       description: "The reason in one CamelCase word.",
     }),
-    status: choice({ enum: ["True", "False", "Unknown"], description: "Whether the condition holds." }),
-    type: text({
+    status: enumField({ enum: ["True", "False", "Unknown"], description: "Whether the condition holds." }),
+    type: stringField({
       maxLength: 316,
       pattern:
         "^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$",
@@ -29,17 +29,17 @@ const condition = object(
   ["lastTransitionTime", "message", "reason", "status", "type"],
 )
 
-const status = object("Whether the component accepted the configuration.", {
-  conditions: list(condition, {
+const status = objectField("Whether the component accepted the configuration.", {
+  conditions: arrayField(condition, {
     description: "One entry for each reconciler of the component.",
     "x-kubernetes-list-map-keys": ["type"],
     "x-kubernetes-list-type": "map",
   }),
-  errorSummary: text("Messages of the failing conditions, one per line. Empty if the configuration is valid."),
-  result: choice({ enum: ["Valid", "Invalid", "Unknown"], description: "The verdict." }),
+  errorSummary: stringField("Messages of the failing conditions, one per line. Empty if the configuration is valid."),
+  result: enumField({ enum: ["Valid", "Invalid", "Unknown"], description: "The verdict." }),
 })
 
-export const configurationState: ResourceKind = {
+export const configurationStateKind: ResourceKind = {
   kind: "ConfigurationState",
   plural: "configurationstates",
   singular: "configurationstate",

@@ -1,4 +1,4 @@
-import { group } from "./kind.ts"
+import { metallbApiGroup } from "./kind.ts"
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -24,10 +24,10 @@ export function convertBGPPeer<Peer extends object>(peer: Peer, version: string)
 }
 
 /** Conversion functions by CRD name. */
-export const conversions = { [`bgppeers.${group}`]: convertBGPPeer }
+export const conversions = { [`bgppeers.${metallbApiGroup}`]: convertBGPPeer }
 
 function converted(peer: Fields, version: string): Fields {
-  const apiVersion = `${group}/${version}`
+  const apiVersion = `${metallbApiGroup}/${version}`
   if (peer["apiVersion"] === apiVersion) return peer
   const from = fields(peer["spec"])
   const spec: Record<string, unknown> = {

@@ -1,6 +1,6 @@
-import type { Schema } from "../../config/resources/schema.ts"
+import type { TypedSchema } from "../../config/resources/schema.ts"
 
 /** Returns the schema of an object without fields. */
-export const unused = (description = "Unused."): Schema => ({ type: "object", description })
+export const unusedField = (description = "Unused."): TypedSchema => ({ type: "object", description })
 
-export const noStatus = (kind: string) => unused(`Unused for ${kind}.`)
+export const emptyStatusSchema = (kind: string) => unusedField(`Unused for ${kind}.`)

@@ -1,11 +1,11 @@
-import { ipAddressPool as spec } from "../../config/resources/ip-address-pool.ts"
-import { integer, object } from "../../config/resources/schema.ts"
+import { ipAddressPoolSchema as spec } from "../../config/resources/ip-address-pool.ts"
+import { integerField, objectField } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
 // The free addresses of a large IPv6 pool can reach 2⁶³−1, which a JavaScript number cannot hold exactly.
-const counter = (description: string) => integer({ format: "int64", description })
+const counter = (description: string) => integerField({ format: "int64", description })
 
-const status = object(
+const status = objectField(
   "How full the pool is.",
   {
     assignedIPv4: counter("IPv4 addresses in use."),
@@ -16,7 +16,7 @@ const status = object(
   ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"],
 )
 
-export const ipAddressPool: ResourceKind = {
+export const ipAddressPoolKind: ResourceKind = {
   kind: "IPAddressPool",
   plural: "ipaddresspools",
   singular: "ipaddresspool",

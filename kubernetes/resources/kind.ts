@@ -1,4 +1,4 @@
-import { object, type Schema, text } from "../../config/resources/schema.ts"
+import { objectField, type TypedSchema, stringField } from "../../config/resources/schema.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** The description from which a CRD is generated. */
@@ -19,7 +19,7 @@ export interface ResourceVersion {
   readonly description: string
   readonly storage: boolean
   readonly deprecationWarning?: string
-  readonly properties: { readonly spec?: Schema; readonly status?: Schema }
+  readonly properties: { readonly spec?: TypedSchema; readonly status?: TypedSchema }
   /** Required top-level properties. Default none. */
   readonly required?: readonly "spec"[]
   readonly columns: readonly PrinterColumn[]
@@ -69,21 +69,21 @@ export interface DefinitionVersion {
   readonly deprecated?: boolean
   readonly deprecationWarning?: string
   readonly name: string
-  readonly schema: { readonly openAPIV3Schema: Schema }
+  readonly schema: { readonly openAPIV3Schema: TypedSchema }
   readonly served: boolean
   readonly storage: boolean
   readonly subresources: { readonly status: Readonly<Record<string, never>> }
 }
 
-export const group = "metallb.io"
+export const metallbApiGroup = "metallb.io"
 
 /** Builds the schema of the whole object, including `apiVersion`, `kind` and `metadata`. */
-const objectSchema = ({ description, properties, required = [] }: ResourceVersion): Schema =>
-  object(
+const objectSchema = ({ description, properties, required = [] }: ResourceVersion): TypedSchema =>
+  objectField(
     description,
     {
-      apiVersion: text("Group and version of this object's schema."),
-      kind: text("The kind of this object."),
+      apiVersion: stringField("Group and version of this object's schema."),
+      kind: stringField("The kind of this object."),
       metadata: { type: "object" },
       ...properties,
     },
@@ -103,8 +103,8 @@ const conversion = {
   },
 }
 
-export function customResourceDefinition(resource: ResourceKind): CustomResourceDefinition {
-  const { kind, plural, singular, group: own = group } = resource
+export function buildCrd(resource: ResourceKind): CustomResourceDefinition {
+  const { kind, plural, singular, group: own = metallbApiGroup } = resource
   return {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",

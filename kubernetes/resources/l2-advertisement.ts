@@ -1,8 +1,8 @@
-import { l2Advertisement as spec } from "../../config/resources/l2-advertisement.ts"
-import { noStatus } from "./fields.ts"
+import { l2AdvertisementSchema as spec } from "../../config/resources/l2-advertisement.ts"
+import { emptyStatusSchema } from "./fields.ts"
 import type { ResourceKind } from "./kind.ts"
 
-export const l2Advertisement: ResourceKind = {
+export const l2AdvertisementKind: ResourceKind = {
   kind: "L2Advertisement",
   plural: "l2advertisements",
   singular: "l2advertisement",
@@ -11,7 +11,7 @@ export const l2Advertisement: ResourceKind = {
       name: "v1beta1",
       description: "Announces the addresses of pools on the local network, by ARP for IPv4 and NDP for IPv6.",
       storage: true,
-      properties: { spec, status: noStatus("L2Advertisement") },
+      properties: { spec, status: emptyStatusSchema("L2Advertisement") },
       columns: [
         { name: "IPAddressPools", path: ".spec.ipAddressPools", type: "string" },
         { name: "IPAddressPool Selectors", path: ".spec.ipAddressPoolSelectors", type: "string" },

@@ -1,21 +1,24 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { findingReasons, maxServiceFindings } from "../../config/cluster-api.ts"
-import { choice, integer, list, object, text } from "../../config/resources/schema.ts"
+import { enumField, integerField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
-const finding = object(
+const finding = objectField(
   {},
   {
-    namespace: text("Namespace of the Service."),
-    name: text("Name of the Service."),
-    uid: text("UID of the Service."),
-    reason: choice({
+    namespace: stringField("Namespace of the Service."),
+    name: stringField("Name of the Service."),
+    uid: stringField("UID of the Service."),
+    reason: enumField({
       description:
         "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network or by the witness. NoReply: the elected node does not reply to ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the elected node. NoSession: only BGP announces the Service, and no session of the node advertises its routes.",
       enum: [...findingReasons],
     }),
-    message: text({ maxLength: 1024, description: "A human-readable description with the nodes and the address." }),
-    nodes: integer({
+    message: stringField({
+      maxLength: 1024,
+      description: "A human-readable description with the nodes and the address.",
+    }),
+    nodes: integerField({
       minimum: 1,
       description: "Number of nodes that must report this finding before the controller accepts it. Default 1.",
     }),
@@ -24,15 +27,15 @@ const finding = object(
 )
 
 /** As in a Lease, all fields are in `spec`, so that one write is enough. */
-export const serviceReportSpec = object(
+export const serviceReportSpec = objectField(
   {},
   {
-    node: text("The node of the reporting speaker."),
-    renewTime: text({
+    node: stringField("The node of the reporting speaker."),
+    renewTime: stringField({
       format: "date-time",
       description: "Time of the last report. It is renewed every 15 seconds while there are findings.",
     }),
-    findings: list(finding, {
+    findings: arrayField(finding, {
       maxItems: maxServiceFindings,
       description: "The problems found. Empty if there are none.",
     }),
@@ -40,7 +43,7 @@ export const serviceReportSpec = object(
   ["node", "renewTime", "findings"],
 )
 
-export const serviceReport: ResourceKind = {
+export const serviceReportKind: ResourceKind = {
   group: apiGroup,
   kind: "ServiceReport",
   plural: "servicereports",

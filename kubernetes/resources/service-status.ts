@@ -1,12 +1,12 @@
-import { rule } from "../../config/resources/fields.ts"
-import { list, object, text } from "../../config/resources/schema.ts"
-import { unused } from "./fields.ts"
+import { celRule } from "../../config/resources/fields.ts"
+import { arrayField, objectField, stringField } from "../../config/resources/schema.ts"
+import { unusedField } from "./fields.ts"
 import type { PrinterColumn, ResourceKind } from "./kind.ts"
 
 /** ServiceL2Status and ServiceBGPStatus, which speakers write for the Services that they announce. */
 
 const immutable = (description: string) =>
-  text({ description, "x-kubernetes-validations": [rule("self == oldSelf", "Value is immutable")] })
+  stringField({ description, "x-kubernetes-validations": [celRule("self == oldSelf", "Value is immutable")] })
 
 const identity = {
   node: immutable("The announcing node."),
@@ -14,17 +14,17 @@ const identity = {
   serviceNamespace: immutable("Namespace of the Service."),
 }
 
-const l2Status = object("Where the traffic of the Service arrives.", {
-  interfaces: list(
-    object({}, { name: text("Name of the interface.") }),
+const l2Status = objectField("Where the traffic of the Service arrives.", {
+  interfaces: arrayField(
+    objectField({}, { name: stringField("Name of the interface.") }),
     "Interfaces that answer for the address. Empty means all interfaces of the node.",
   ),
   ...identity,
 })
 
-const bgpStatus = object("The BGP peers to which the node announces the Service.", {
+const bgpStatus = objectField("The BGP peers to which the node announces the Service.", {
   ...identity,
-  peers: list(text(), "BGPPeers to which the route is advertised, sorted."),
+  peers: arrayField(stringField(), "BGPPeers to which the route is advertised, sorted."),
 })
 
 const columns = (node: string): readonly PrinterColumn[] => [
@@ -33,7 +33,7 @@ const columns = (node: string): readonly PrinterColumn[] => [
   { name: "Service Namespace", path: ".status.serviceNamespace", type: "string" },
 ]
 
-export const serviceL2Status: ResourceKind = {
+export const serviceL2StatusKind: ResourceKind = {
   kind: "ServiceL2Status",
   plural: "servicel2statuses",
   singular: "servicel2status",
@@ -42,13 +42,13 @@ export const serviceL2Status: ResourceKind = {
       name: "v1beta1",
       description: "Which node receives the traffic of a Service in layer 2 mode. Written by speakers.",
       storage: true,
-      properties: { spec: unused(), status: l2Status },
+      properties: { spec: unusedField(), status: l2Status },
       columns: columns("Allocated Node"),
     },
   ],
 }
 
-export const serviceBGPStatus: ResourceKind = {
+export const serviceBGPStatusKind: ResourceKind = {
   kind: "ServiceBGPStatus",
   plural: "servicebgpstatuses",
   singular: "servicebgpstatus",
@@ -57,7 +57,7 @@ export const serviceBGPStatus: ResourceKind = {
       name: "v1beta1",
       description: "To which peers a node announces a Service by BGP. Written by speakers.",
       storage: true,
-      properties: { spec: unused(), status: bgpStatus },
+      properties: { spec: unusedField(), status: bgpStatus },
       columns: columns("Node"),
     },
   ],

@@ -1,33 +1,39 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { maxSilentNodes } from "../../config/cluster-api.ts"
-import { integer, list, object, text } from "../../config/resources/schema.ts"
+import { integerField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
-const silent = object(
+const silent = objectField(
   {},
   {
-    node: text("Name of the node."),
-    forMilliseconds: integer({ minimum: 0, description: "How long the node has been silent." }),
+    node: stringField("Name of the node."),
+    forMilliseconds: integerField({ minimum: 0, description: "How long the node has been silent." }),
   },
   ["node", "forMilliseconds"],
 )
 
 /** As in a Lease, all fields are in `spec`, so that one write is enough. */
-export const silentNodeReportSpec = object(
+export const silentNodeReportSpec = objectField(
   {},
   {
-    node: text("The node of the reporting speaker."),
-    renewTime: text({
+    node: stringField("The node of the reporting speaker."),
+    renewTime: stringField({
       format: "date-time",
       description: "Time of the last report. It is repeated every second while a node is silent.",
     }),
-    silent: list(silent, { maxItems: maxSilentNodes, description: "The silent nodes. Empty if all nodes answer." }),
-    answered: list(text(), { maxItems: maxSilentNodes, description: "The nodes that answered at the same time." }),
+    silent: arrayField(silent, {
+      maxItems: maxSilentNodes,
+      description: "The silent nodes. Empty if all nodes answer.",
+    }),
+    answered: arrayField(stringField(), {
+      maxItems: maxSilentNodes,
+      description: "The nodes that answered at the same time.",
+    }),
   },
   ["node", "renewTime", "silent", "answered"],
 )
 
-export const silentNodeReport: ResourceKind = {
+export const silentNodeReportKind: ResourceKind = {
   group: apiGroup,
   kind: "SilentNodeReport",
   plural: "silentnodereports",

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { resourceFacts } from "../client/facts/resource.ts"
-import { isObject, type JsonObject, objectAt, textOf } from "../client/json.ts"
+import { toResourceFacts } from "../client/facts/resource.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
 import type { ReviewResult, ReviewRequest } from "./review.ts"
 import type { Operation, WebhookRule } from "./rules.ts"
 
@@ -16,11 +16,11 @@ const operations: readonly string[] = ["CREATE", "UPDATE", "DELETE"] satisfies O
 
 /** Parses an AdmissionReview. The error is a message for the client. */
 export function readAdmissionReview(body: unknown): Result<AdmissionRequest, string> {
-  const { apiVersion, kind } = objectAt(body)
+  const { apiVersion, kind } = getObjectAt(body)
   if (kind !== "AdmissionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
     return err(`the body is not an AdmissionReview of ${versions.join(" or ")}`)
-  const request = objectAt(body, "request")
-  const uid = textOf(request["uid"])
+  const request = getObjectAt(body, "request")
+  const uid = asString(request["uid"])
   return uid === "" ? err("the AdmissionReview has no request.uid") : ok({ apiVersion, uid, request })
 }
 
@@ -29,7 +29,7 @@ export function readReviewRequest(
   { request }: AdmissionRequest,
   { kind, version }: WebhookRule,
 ): Result<ReviewRequest, string> {
-  const operation = textOf(request["operation"])
+  const operation = asString(request["operation"])
   if (!operations.includes(operation)) return err(`request.operation ${JSON.stringify(operation)} is not reviewed here`)
   const field = operation === "DELETE" ? "oldObject" : "object"
   const object = request[field]
@@ -37,19 +37,19 @@ export function readReviewRequest(
   const apiVersion = `metallb.io/${version}`
   if (object["kind"] !== kind || object["apiVersion"] !== apiVersion)
     return err(`request.${field} is not a valid ${kind} of ${apiVersion}`)
-  const read = resourceFacts(object, kind)
+  const read = toResourceFacts(object, kind)
   // An object that is being deleted may violate the schema. Only its name matters.
   const facts = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }
   if (!read.ok && operation !== "DELETE") {
     const errors = read.error.slice(0, 10).map(({ path, rule }) => `${path} ${rule}`.trim())
     return err(`${kind} ${read.name}: ${errors.join("; ")}`)
   }
-  const namespace = textOf(objectAt(object, "metadata")["namespace"]) || textOf(request["namespace"])
-  const name = facts.name || textOf(request["name"])
+  const namespace = asString(getObjectAt(object, "metadata")["namespace"]) || asString(request["namespace"])
+  const name = facts.name || asString(request["name"])
   return ok({ kind, operation: operation as Operation, namespace, object: { ...facts, name } })
 }
 
-export function admissionResponse({ apiVersion, uid }: AdmissionRequest, review: ReviewResult): JsonObject {
+export function buildAdmissionResponse({ apiVersion, uid }: AdmissionRequest, review: ReviewResult): JsonObject {
   const response =
     review.decision === "allowed"
       ? { allowed: true, status: { code: 200 }, ...(review.warnings.length > 0 && { warnings: review.warnings }) }
@@ -58,7 +58,7 @@ export function admissionResponse({ apiVersion, uid }: AdmissionRequest, review:
 }
 
 /** Builds the response for a request that could not be processed. `code` is an HTTP status. */
-export function admissionError(request: AdmissionRequest | undefined, code: number, message: string): JsonObject {
+export function buildAdmissionError(request: AdmissionRequest | undefined, code: number, message: string): JsonObject {
   const { apiVersion = "admission.k8s.io/v1", uid = "" } = request ?? {}
   return { apiVersion, kind: "AdmissionReview", response: { uid, allowed: false, status: { code, message } } }
 }

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { isObject, type JsonObject, objectAt, textOf } from "../client/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
 import { convertBGPPeer } from "../resources/convert.ts"
 
 /** The supported API versions of ConversionReview. */
@@ -17,13 +17,13 @@ export interface ConversionResult {
  * ConversionReview.
  */
 export function convertReview(body: unknown): Result<ConversionResult, string> {
-  const { apiVersion, kind } = objectAt(body)
+  const { apiVersion, kind } = getObjectAt(body)
   if (kind !== "ConversionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
     return err(`the body is not a ConversionReview of ${versions.join(" or ")}`)
-  const { uid, desiredAPIVersion, objects } = objectAt(body, "request")
-  if (textOf(uid) === "") return err("the ConversionReview has no request.uid")
+  const { uid, desiredAPIVersion, objects } = getObjectAt(body, "request")
+  if (asString(uid) === "") return err("the ConversionReview has no request.uid")
   const respond = (response: JsonObject) => ({ apiVersion, kind: "ConversionReview", response: { uid, ...response } })
-  const converted = convertAll(objects, textOf(desiredAPIVersion))
+  const converted = convertAll(objects, asString(desiredAPIVersion))
   if (!converted.ok) {
     const result = { status: "Failure", message: converted.error }
     return ok({ answer: respond({ convertedObjects: [], result }), failure: converted.error })
@@ -36,8 +36,8 @@ function convertAll(objects: unknown, desired: string): Result<readonly JsonObje
   if (!Array.isArray(objects)) return err("request.objects is not a list")
   const converted: JsonObject[] = []
   for (const [index, object] of objects.entries()) {
-    const { apiVersion, kind } = objectAt(object)
-    if (!isObject(object) || kind !== "BGPPeer" || !convertible.includes(textOf(apiVersion)))
+    const { apiVersion, kind } = getObjectAt(object)
+    if (!isObject(object) || kind !== "BGPPeer" || !convertible.includes(asString(apiVersion)))
       return err(`request.objects[${index}] is not a BGPPeer of ${convertible.join(" or ")}`)
     converted.push(convertBGPPeer(object, desired.replace("metallb.io/", "")))
   }

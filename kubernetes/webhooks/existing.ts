@@ -2,11 +2,11 @@ import type { ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
-import { type Collection, nodes } from "../client/collections.ts"
-import { nodeFacts } from "../client/facts/cluster.ts"
+import { type Collection, nodeCollection } from "../client/collections.ts"
+import { toNodeFacts } from "../client/facts/cluster.ts"
 import { configurationCollections } from "../client/facts/configuration.ts"
-import { resourceFacts } from "../client/facts/resource.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "../client/json.ts"
+import { toResourceFacts } from "../client/facts/resource.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../client/json.ts"
 import type { ReviewInput } from "./review.ts"
 
 // The API server waits ten seconds for a webhook.
@@ -18,19 +18,19 @@ const maxPages = 200
  * Lists the existing configuration from the API server, because a cache may miss recent writes. Skips objects that
  * violate the schema. The error is MetalLB's message.
  */
-export async function readExisting(
+export async function readExistingResources(
   cluster: Cluster,
   namespace: string,
   needed: readonly ReviewInput[],
 ): Promise<Result<Partial<ConfigurationFacts>, string>> {
-  const collections = { ...configurationCollections(namespace), nodes }
+  const collections = { ...configurationCollections(namespace), nodes: nodeCollection }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
   const found: Partial<Record<ReviewInput, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
     if (!listed.ok) return err(failure(name, needed, collections[name].kind, listed.error))
-    found[name] = name === "nodes" ? listed.value.map(nodeFacts) : resources(listed.value, collections[name])
+    found[name] = name === "nodes" ? listed.value.map(toNodeFacts) : resources(listed.value, collections[name])
   }
   // The schema check gave each spec the shape of its kind.
   return ok(found as Partial<ConfigurationFacts>)
@@ -43,7 +43,7 @@ function failure(name: ReviewInput, needed: readonly ReviewInput[], kind: string
 
 function resources(objects: readonly JsonObject[], { kind }: Collection<ConfigurationKind>): readonly ResourceFacts[] {
   return objects.flatMap((object) => {
-    const facts = resourceFacts(object, kind)
+    const facts = toResourceFacts(object, kind)
     return facts.ok ? [facts.value] : []
   })
 }
@@ -55,8 +55,8 @@ async function list(cluster: Cluster, { path, resource }: Collection): Promise<R
     const query = { limit: pageSize, continue: next }
     const response = await cluster.request({ verb: "list", path, resource, query, timeoutMs: listTimeoutMs })
     if (!response.ok) return err(response.error.message)
-    found.push(...listOf(objectAt(response.value)["items"]).filter(isObject))
-    next = textOf(objectAt(response.value, "metadata")["continue"]) || undefined
+    found.push(...asArray(getObjectAt(response.value)["items"]).filter(isObject))
+    next = asString(getObjectAt(response.value, "metadata")["continue"]) || undefined
     if (next === undefined) return ok(found)
   }
   return err(`there are more than ${maxPages * pageSize} ${resource}`)

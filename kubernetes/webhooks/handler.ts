@@ -1,17 +1,17 @@
 import type { BgpMode } from "../../config/modes.ts"
 import type { Cluster } from "../client/cluster.ts"
 import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
-import type { Log } from "../client/log.ts"
+import type { ClientLog } from "../client/log.ts"
 import {
   type AdmissionRequest,
   readAdmissionReview,
   readReviewRequest,
-  admissionResponse,
-  admissionError,
+  buildAdmissionResponse,
+  buildAdmissionError,
 } from "./admission-review.ts"
 import { convertReview } from "./conversion-review.ts"
-import { readExisting } from "./existing.ts"
-import { prepareReview, type ReviewResult, type ReviewRequest, review } from "./review.ts"
+import { readExistingResources } from "./existing.ts"
+import { prepareReview, type ReviewResult, type ReviewRequest, reviewAdmission } from "./review.ts"
 import { conversionPath, type WebhookRule, webhookRules } from "./rules.ts"
 
 export interface WebhookHead {
@@ -35,7 +35,7 @@ export interface WebhookOptions {
   readonly namespace: string
   /** The BGP backend whose validation rules apply. Default `native`. */
   readonly mode?: BgpMode
-  readonly log: Log
+  readonly log: ClientLog
 }
 
 export interface Webhooks {
@@ -85,7 +85,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     // Any Pod can send such requests, so only the 1st, 10th, 100th and so on are logged.
     if (/^10*$/.test(String(times)))
       log.error("a webhook request was refused", { webhook: path, error: message, times })
-    return rules.has(path) ? json(status, admissionError(undefined, status, message)) : text(status, message)
+    return rules.has(path) ? json(status, buildAdmissionError(undefined, status, message)) : text(status, message)
   }
 
   function refuseByHead({ method, path, contentType }: WebhookHead): WebhookResponse | undefined {
@@ -121,7 +121,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     if (!read.ok) {
       count(rule.path, "bad-request")
       log.error("an object under review cannot be read", { webhook: rule.kind.toLowerCase(), error: read.error })
-      return admissionError(admission, 400, read.error)
+      return buildAdmissionError(admission, 400, read.error)
     }
     const verdict = await decide(read.value)
     const { operation, namespace, object } = read.value
@@ -134,15 +134,15 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     count(rule.path, verdict.decision)
     if (verdict.decision === "denied") log.error("a write was denied", { ...fields, error: verdict.text })
     else log.debug("a write was allowed", fields)
-    return admissionResponse(admission, verdict)
+    return buildAdmissionResponse(admission, verdict)
   }
 
   async function decide(request: ReviewRequest): Promise<ReviewResult> {
     const prepared = prepareReview(request, namespace)
     if ("review" in prepared) return prepared.review
-    const existing = await readExisting(cluster, namespace, prepared.needed)
+    const existing = await readExistingResources(cluster, namespace, prepared.needed)
     if (!existing.ok) return { decision: "denied", text: existing.error }
-    return review(request, existing.value, namespace, mode)
+    return reviewAdmission(request, existing.value, namespace, mode)
   }
 
   function convert(parsed: unknown, refuse: (status: number, message: string) => WebhookResponse): WebhookResponse {

@@ -1,4 +1,4 @@
-import { compile } from "../../config/compile.ts"
+import { compileConfiguration } from "../../config/compile.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
@@ -36,7 +36,7 @@ const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, readonly 
   BGPPeer: ["peers", "nodes"],
 }
 
-/** Returns an immediate decision, or the lists that `review` needs. */
+/** Returns an immediate decision, or the lists that `reviewAdmission` needs. */
 export function prepareReview(
   { kind, operation, namespace }: ReviewRequest,
   installNamespace: string,
@@ -49,7 +49,7 @@ export function prepareReview(
 }
 
 /** Validates the whole configuration that would result from the request. */
-export function review(
+export function reviewAdmission(
   request: ReviewRequest,
   existing: Partial<ConfigurationFacts>,
   installNamespace: string,
@@ -66,7 +66,7 @@ export function review(
     ...existing,
     ...(own !== undefined && { [own]: withObject(existing[own] ?? [], object) }),
   }
-  const compiled = compile(withoutForwardReferences(facts), { namespace: installNamespace, mode })
+  const compiled = compileConfiguration(withoutForwardReferences(facts), { namespace: installNamespace, mode })
   if (!compiled.ok) {
     const texts = compiled.error.slice(0, maxErrorsShown).map(({ text }) => text)
     const more = compiled.error.length - texts.length

@@ -1,8 +1,8 @@
 import { setTimeout } from "node:timers/promises"
-import { arpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import { familyOf, parseIp } from "../../protocols/ip.ts"
-import { decodeAdvertisementClaim, solicitationFrame } from "../../protocols/ndp/claim.ts"
+import { getIpFamily, parseIp } from "../../protocols/ip.ts"
+import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
 import type { LabClient } from "../client.ts"
 import type { Host } from "../layout.ts"
@@ -13,7 +13,7 @@ const retransmitMs = 25
  * Returns the only interface of a simulated host.
  * @throws {Error} if it has none.
  */
-export function interfaceOf({ packets }: Environment): NetworkInterface {
+export function getClientInterface({ packets }: Environment): NetworkInterface {
   const interfaces = packets.interfaces()
   if (!interfaces.ok || interfaces.value[0] === undefined) throw new Error("a simulated host has no interface")
   return interfaces.value[0]
@@ -23,16 +23,26 @@ export function interfaceOf({ packets }: Environment): NetworkInterface {
  * Returns a client whose requests end with address resolution, because the simulated nodes run no application.
  * @throws {Error} if the host cannot open a packet socket.
  */
-export function simulatedClient(environment: Environment, host: Host, macs: ReadonlyMap<string, string>): LabClient {
-  const { index: interfaceIndex, mac } = interfaceOf(environment)
+export function createSimulatedClient(
+  environment: Environment,
+  host: Host,
+  macs: ReadonlyMap<string, string>,
+): LabClient {
+  const { index: interfaceIndex, mac } = getClientInterface(environment)
   const neighbors = new Map<string, string>()
   const protocols = {
-    ipv4: { name: "ARP", frames: "arp-claim", source: host.address, encode: arpRequestFrame, decode: decodeArpClaim },
+    ipv4: {
+      name: "ARP",
+      frames: "arp-claim",
+      source: host.address,
+      encode: buildArpRequestFrame,
+      decode: decodeArpClaim,
+    },
     ipv6: {
       name: "NDP",
       frames: "neighbour-advertisement",
       source: host.address6,
-      encode: solicitationFrame,
+      encode: buildSolicitationFrame,
       decode: decodeAdvertisementClaim,
     },
   } as const
@@ -41,7 +51,7 @@ export function simulatedClient(environment: Environment, host: Host, macs: Read
       const startMs = performance.now()
       const target = parseIp(ip)
       if (target === undefined) return { ok: false, text: "not an IP address", ms: 0 }
-      const { name, frames, source, encode, decode } = protocols[familyOf(target)]
+      const { name, frames, source, encode, decode } = protocols[getIpFamily(target)]
       const reply = Promise.withResolvers<string>()
       const frame = (bytes: Uint8Array) => {
         const claim = decode(bytes)

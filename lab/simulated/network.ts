@@ -4,9 +4,9 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { Endpoint, Environment, Network } from "../../supervision/environment.ts"
 import { simulate } from "../../supervision/simulator/environment.ts"
 import type { LabClient } from "../client.ts"
-import { gossipPort, type Host, type Layout } from "../layout.ts"
+import { gossipPort, type Host, type LabLayout } from "../layout.ts"
 import type { LabNetwork } from "../network.ts"
-import { interfaceOf, simulatedClient } from "./client.ts"
+import { getClientInterface, createSimulatedClient } from "./client.ts"
 
 const tickMs = 5
 /** After a longer pause, such as Ctrl-Z, the simulation resumes where it was. */
@@ -18,17 +18,17 @@ export class SimulatedNetwork implements LabNetwork {
   readonly macs = new Map<string, string>()
   readonly client: LabClient
   readonly #simulator = simulate(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
-  readonly #layout: Layout
+  readonly #layout: LabLayout
   /** This set and the next hold the IPv4 addresses of nodes. */
   readonly #cutLinks = new Set<string>()
   readonly #cutGossip = new Set<string>()
   readonly #clock: Promise<void>
   #isStopped = false
 
-  constructor(layout: Layout) {
+  constructor(layout: LabLayout) {
     this.#layout = layout
-    for (const node of layout.nodes) this.macs.set(formatMac(interfaceOf(this.boot(node)).mac), node.name)
-    this.client = simulatedClient(this.boot(layout.client), layout.client, this.macs)
+    for (const node of layout.nodes) this.macs.set(formatMac(getClientInterface(this.boot(node)).mac), node.name)
+    this.client = createSimulatedClient(this.boot(layout.client), layout.client, this.macs)
     this.#clock = this.#followRealTime()
   }
 

@@ -9,9 +9,9 @@ import { speakerFlags } from "../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../daemon/flags/parse.ts"
 import { parseTlsSettings } from "../../daemon/flags/tls.ts"
 import { HttpPorts } from "../../daemon/http/ports.ts"
-import { jsonLog } from "../../daemon/logging.ts"
+import { createJsonLog } from "../../daemon/logging.ts"
 import type { ShutdownCause } from "../../daemon/signals.ts"
-import { speakerMain } from "../../daemon/speaker.ts"
+import { runSpeaker } from "../../daemon/speaker.ts"
 import type { Actor, ThreadEntry } from "../../supervision/actor.ts"
 import type { Host } from "../layout.ts"
 import type { RunningProgram } from "../processes.ts"
@@ -32,10 +32,10 @@ export function startSimulatedSpeaker(
   const tls = parseTlsSettings("", "", "")
   if (!tls.ok) throw new Error(tls.error)
   const descriptor = fs.openSync(logFile, "a")
-  const log = jsonLog("info", descriptor)
+  const log = createJsonLog("info", descriptor)
   const ports = new HttpPorts(log)
   const killed = Promise.withResolvers<ShutdownCause>()
-  const ended = speakerMain({
+  const ended = runSpeaker({
     flags: flags.value,
     log,
     logLevel: "info",

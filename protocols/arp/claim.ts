@@ -1,13 +1,13 @@
-import { decodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
+import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
 import { broadcastMac, isGroupMac } from "../ethernet/mac.ts"
-import type { Claim } from "../ethernet/claim.ts"
+import type { NeighborClaim } from "../ethernet/claim.ts"
 import type { Ip } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type ArpError, arpFrame, decodeArp, operations } from "./packet.ts"
+import { type ArpError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
 
 export type ArpClaimError =
   | ArpError
-  | Truncated
+  | TruncatedError
   | { readonly kind: "ether-type"; readonly actual: number }
   | { readonly kind: "operation"; readonly actual: number }
   /** An ordinary request, which claims no address. */
@@ -16,7 +16,7 @@ export type ArpClaimError =
   | { readonly kind: "probe" }
 
 /** Decodes an ARP reply or ARP Announcement (RFC 5227 §2.3) into the sender's address and MAC. Never throws. */
-export function decodeArpClaim(bytes: Uint8Array): Result<Claim, ArpClaimError> {
+export function decodeArpClaim(bytes: Uint8Array): Result<NeighborClaim, ArpClaimError> {
   const frame = decodeFrame(bytes)
   if (!frame.ok) return frame
   const { destination, etherType, payload } = frame.value
@@ -24,9 +24,9 @@ export function decodeArpClaim(bytes: Uint8Array): Result<Claim, ArpClaimError> 
   const packet = decodeArp(payload)
   if (!packet.ok) return packet
   const { operation, senderIp, senderMac, targetIp } = packet.value
-  if (operation === operations.request) {
+  if (operation === arpOperations.request) {
     if (senderIp !== targetIp) return err({ kind: "not-gratuitous" })
-  } else if (operation !== operations.reply) return err({ kind: "operation", actual: operation })
+  } else if (operation !== arpOperations.reply) return err({ kind: "operation", actual: operation })
   if (senderIp === "0.0.0.0") return err({ kind: "probe" })
   // A reply to an announcement also has equal sender and target addresses, but it is unicast.
   return ok({ ip: senderIp, mac: senderMac, gratuitous: senderIp === targetIp && isGroupMac(destination) })
@@ -36,14 +36,14 @@ export function decodeArpClaim(bytes: Uint8Array): Result<Claim, ArpClaimError> 
  * Encodes an ARP request: broadcast, or unicast to `to` (RFC 1122 §2.3.2.1). Without `senderIp` it is an ARP Probe,
  * which updates no caches.
  */
-export function arpRequestFrame(request: {
+export function buildArpRequestFrame(request: {
   readonly mac: Uint8Array
   readonly senderIp: Ip | undefined
   readonly target: Ip
   readonly to: Uint8Array | undefined
 }): Uint8Array {
-  return arpFrame(request.to ?? broadcastMac, request.mac, {
-    operation: operations.request,
+  return buildArpFrame(request.to ?? broadcastMac, request.mac, {
+    operation: arpOperations.request,
     senderMac: request.mac,
     senderIp: request.senderIp ?? ("0.0.0.0" as Ip),
     targetMac: request.to ?? new Uint8Array(6),

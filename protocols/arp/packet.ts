@@ -1,9 +1,9 @@
-import { encodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
+import { encodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
 import type { Ip } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** ARP operation codes, https://www.iana.org/assignments/arp-parameters; others exist and are kept as numbers. */
-export const operations = { request: 1, reply: 2 } as const
+export const arpOperations = { request: 1, reply: 2 } as const
 const ethernetHardware = 1
 const packetLength = 28
 
@@ -17,7 +17,7 @@ export interface ArpPacket {
 }
 
 export type ArpError =
-  | Truncated
+  | TruncatedError
   | { readonly kind: "hardware-type"; readonly actual: number }
   | { readonly kind: "protocol-type"; readonly actual: number }
   | { readonly kind: "address-lengths"; readonly hardware: number; readonly protocol: number }
@@ -57,7 +57,7 @@ export function encodeArp(packet: ArpPacket): Uint8Array {
 }
 
 /** Encodes an ARP packet in a padded Ethernet frame. */
-export const arpFrame = (destination: Uint8Array, source: Uint8Array, packet: ArpPacket): Uint8Array =>
+export const buildArpFrame = (destination: Uint8Array, source: Uint8Array, packet: ArpPacket): Uint8Array =>
   encodeFrame({ destination, source, etherType: etherTypes.arp, payload: encodeArp(packet) })
 
 /** Like `ipFromBytes`, without allocating a view. */

@@ -1,12 +1,12 @@
 import { type ResponderTable, findDropReason } from "../ethernet/answers.ts"
-import { decodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
-import { broadcastMac, isGroupMac, sameBytes } from "../ethernet/mac.ts"
+import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
+import { broadcastMac, isGroupMac, areBytesEqual } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
-import { type ArpError, arpFrame, decodeArp, operations } from "./packet.ts"
+import { type ArpError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
 
 /** The reasons for not replying to an ARP frame. */
 export type ArpDrop =
-  | { readonly reason: "malformed"; readonly error: ArpError | Truncated }
+  | { readonly reason: "malformed"; readonly error: ArpError | TruncatedError }
   | { readonly reason: "ether-type"; readonly actual: number }
   /** The packet is a reply or has an unknown operation. */
   | { readonly reason: "arp-reply"; readonly operation: number }
@@ -39,7 +39,7 @@ const zeroMac = new Uint8Array(6)
  * Decides whether the interface with this MAC replies to an ARP frame, and builds the reply (RFC 826, "Packet
  * Reception"). ARP Probes and Announcements (RFC 5227) are treated like other requests. Never throws.
  */
-export function respond(request: Uint8Array, mac: Uint8Array, answers: ResponderTable): ArpVerdict {
+export function respondToArp(request: Uint8Array, mac: Uint8Array, answers: ResponderTable): ArpVerdict {
   const frame = decodeFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
@@ -47,22 +47,22 @@ export function respond(request: Uint8Array, mac: Uint8Array, answers: Responder
   const packet = decodeArp(payload)
   if (!packet.ok) return { decision: "drop", reason: "malformed", error: packet.error }
   const { operation, senderMac, senderIp, targetIp: target } = packet.value
-  if (operation !== operations.request) return { decision: "drop", reason: "arp-reply", operation }
-  if (!sameBytes(destination, broadcastMac) && !sameBytes(destination, mac)) {
+  if (operation !== arpOperations.request) return { decision: "drop", reason: "arp-reply", operation }
+  if (!areBytesEqual(destination, broadcastMac) && !areBytesEqual(destination, mac)) {
     return { decision: "drop", reason: "ethernet-destination", destination }
   }
-  if (sameBytes(source, mac) || sameBytes(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
-  if (isGroupMac(senderMac) || sameBytes(senderMac, zeroMac)) {
+  if (areBytesEqual(source, mac) || areBytesEqual(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
+  if (isGroupMac(senderMac) || areBytesEqual(senderMac, zeroMac)) {
     return { decision: "drop", reason: "group-sender", senderMac }
   }
   const refused = findDropReason(answers, target)
   if (refused !== undefined) return { decision: "drop", reason: refused, target }
   const reply = {
-    operation: operations.reply,
+    operation: arpOperations.reply,
     senderMac: mac,
     senderIp: target,
     targetMac: senderMac,
     targetIp: senderIp,
   }
-  return { decision: "reply", target, senderIp, senderMac, frame: arpFrame(senderMac, mac, reply) }
+  return { decision: "reply", target, senderIp, senderMac, frame: buildArpFrame(senderMac, mac, reply) }
 }

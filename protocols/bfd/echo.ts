@@ -1,6 +1,6 @@
-import { internetChecksum } from "../checksum.ts"
+import { computeInternetChecksum } from "../checksum.ts"
 import { type Ip, ipToBytes } from "../ip.ts"
-import { port } from "./iana.ts"
+import { bfdPorts } from "./iana.ts"
 
 /**
  * An Echo packet is addressed to its sender and sent to the neighbor's MAC, which forwards it back (RFC 5881 §4). The
@@ -49,16 +49,16 @@ export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
   view.setUint8(ip + 9, udp)
   bytes.set(own, ip + 12)
   bytes.set(own, ip + 16)
-  view.setUint16(ip + 10, internetChecksum(0, bytes.subarray(ip, ip + ipLength)))
+  view.setUint16(ip + 10, computeInternetChecksum(0, bytes.subarray(ip, ip + ipLength)))
   const at = ip + ipLength
   view.setUint16(at, path.sourcePort)
-  view.setUint16(at + 2, port.echo)
+  view.setUint16(at + 2, bfdPorts.echo)
   view.setUint16(at + 4, udpLength + payloadLength)
   bytes.set(magic, at + udpLength)
   view.setUint32(at + udpLength + 8, echo.discriminator)
   view.setUint32(at + udpLength + 12, echo.sequence)
   // The checksum includes a pseudo-header, and a sum of zero is sent as all ones (RFC 768).
-  const checksum = internetChecksum(udp + udpLength + payloadLength, own, own, bytes.subarray(at))
+  const checksum = computeInternetChecksum(udp + udpLength + payloadLength, own, own, bytes.subarray(at))
   view.setUint16(at + 6, checksum || 0xffff)
   return bytes
 }
@@ -80,10 +80,10 @@ export function decodeBfdFrame(bytes: Uint8Array): BfdFrame | undefined {
   const from = addressAt(bytes, ip + 12)
   const to = view.getUint16(at + 2)
   // TTL 255 proves that the packet comes from a neighbor (RFC 5881 §5).
-  if (to === port.singleHop && view.getUint8(ip + 8) === 255) {
+  if (to === bfdPorts.singleHop && view.getUint8(ip + 8) === 255) {
     return { kind: "control", from, mac: bytes.slice(6, 12) }
   }
-  if (to !== port.echo || bytes.length < at + udpLength + payloadLength) return undefined
+  if (to !== bfdPorts.echo || bytes.length < at + udpLength + payloadLength) return undefined
   if (from !== addressAt(bytes, ip + 16)) return undefined
   if (magic.some((byte, i) => bytes[at + udpLength + i] !== byte)) return undefined
   return {

@@ -1,13 +1,13 @@
 /** Numbers assigned by IANA: https://www.iana.org/assignments/bfd-parameters and .../service-names-port-numbers. */
 
 /** BFD's UDP ports (RFC 5881 §4, RFC 5883 §5). */
-export const port = { singleHop: 3784, echo: 3785, multihop: 4784 } as const
+export const bfdPorts = { singleHop: 3784, echo: 3785, multihop: 4784 } as const
 
 /** The session states, indexed by their value on the wire (RFC 5880 §4.1). */
-export const states = ["admin-down", "down", "init", "up"] as const
+export const bfdStates = ["admin-down", "down", "init", "up"] as const
 
 /** The diagnostic codes that Troupe sends (RFC 5880 §4.1). */
-export const diagnostic = {
+export const bfdDiagnostics = {
   none: 0,
   detectionTimeExpired: 1,
   echoFailed: 2,

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { states } from "./iana.ts"
+import { bfdStates } from "./iana.ts"
 
 /*
  * RFC 5880 §4.1
@@ -19,10 +19,10 @@ import { states } from "./iana.ts"
  */
 
 /** The state of a BFD session (RFC 5880 §6.2). */
-export type State = (typeof states)[number]
+export type State = (typeof bfdStates)[number]
 
 /** A BFD Control packet (RFC 5880 §4.1). Intervals are in microseconds. */
-export interface Packet {
+export interface BfdPacket {
   /** The diagnostic code, from 0 to 31. See `describeDiagnostic`. */
   readonly diagnostic: number
   readonly state: State
@@ -43,7 +43,7 @@ export interface Packet {
   readonly requiredMinEchoRxUs: number
 }
 
-export type DecodeError =
+export type BfdDecodeError =
   | { readonly kind: "truncated"; readonly need: number; readonly actual: number }
   | { readonly kind: "bad-version"; readonly actual: number }
   | { readonly kind: "bad-length"; readonly length: number; readonly payload: number }
@@ -68,7 +68,7 @@ const flag = {
  * Decodes a Control packet and applies the session-independent checks of RFC 5880 §6.8.6. Ignores trailing bytes. Never
  * throws.
  */
-export function decode(bytes: Uint8Array): Result<Packet, DecodeError> {
+export function decode(bytes: Uint8Array): Result<BfdPacket, BfdDecodeError> {
   if (bytes.length < packetLength) return err({ kind: "truncated", need: packetLength, actual: bytes.length })
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const first = view.getUint8(0)
@@ -83,7 +83,7 @@ export function decode(bytes: Uint8Array): Result<Packet, DecodeError> {
   if (has(flag.multipoint)) return err({ kind: "multipoint" })
   const myDiscriminator = view.getUint32(4)
   if (myDiscriminator === 0) return err({ kind: "zero-discriminator" })
-  const state = states[second >> 6] ?? "down"
+  const state = bfdStates[second >> 6] ?? "down"
   const yourDiscriminator = view.getUint32(8)
   // "If the Your Discriminator field is zero and the State field is not Down or AdminDown, the packet MUST be discarded."
   if (yourDiscriminator === 0 && state !== "down" && state !== "admin-down") {
@@ -107,13 +107,13 @@ export function decode(bytes: Uint8Array): Result<Packet, DecodeError> {
 }
 
 /** Encodes a Control packet without authentication (RFC 5880 §4.1). */
-export function encode(packet: Packet): Uint8Array {
+export function encode(packet: BfdPacket): Uint8Array {
   const bytes = new Uint8Array(packetLength)
   const view = new DataView(bytes.buffer)
   view.setUint8(0, (version << 5) | packet.diagnostic)
   view.setUint8(
     1,
-    (states.indexOf(packet.state) << 6) |
+    (bfdStates.indexOf(packet.state) << 6) |
       (packet.poll ? flag.poll : 0) |
       (packet.final ? flag.final : 0) |
       (packet.controlPlaneIndependent ? flag.controlPlaneIndependent : 0) |

@@ -1,13 +1,13 @@
-import { diagnostic } from "./iana.ts"
-import type { Packet, State } from "./packet.ts"
-import type { RemoteState, Session, Settings } from "./state.ts"
+import { bfdDiagnostics } from "./iana.ts"
+import type { BfdPacket, State } from "./packet.ts"
+import type { RemoteState, Session, BfdSettings } from "./state.ts"
 import {
-  desiredWhileDown,
-  detectionTimeUs,
-  echoIntervalUs,
-  jitteredMs,
-  remoteDetectionTimeUs,
-  transmitIntervalUs,
+  getSlowTransmitIntervalUs,
+  computeDetectionTimeUs,
+  computeEchoIntervalUs,
+  applyJitterMs,
+  computeRemoteDetectionTimeUs,
+  computeTransmitIntervalUs,
 } from "./timing.ts"
 
 /*
@@ -27,8 +27,8 @@ export type Event =
   | { readonly kind: "enable" }
   /** Takes the session to AdminDown and signals that to the peer (RFC 5880 §6.8.16). */
   | { readonly kind: "disable" }
-  | { readonly kind: "settings"; readonly settings: Settings }
-  | { readonly kind: "received"; readonly packet: Packet }
+  | { readonly kind: "settings"; readonly settings: BfdSettings }
+  | { readonly kind: "received"; readonly packet: BfdPacket }
   | { readonly kind: "echo-received"; readonly sequence: number }
   | { readonly kind: "timer"; readonly timer: Timer }
 
@@ -36,7 +36,7 @@ export type Timer = "transmit" | "detect" | "echo" | "echo-detect"
 
 /** An action that the caller of `step` must perform. */
 export type Effect =
-  | { readonly kind: "send"; readonly packet: Packet }
+  | { readonly kind: "send"; readonly packet: BfdPacket }
   | { readonly kind: "send-echo"; readonly sequence: number }
   /** Replaces the timer of that name. */
   | { readonly kind: "set-timer"; readonly timer: Timer; readonly afterMs: number }
@@ -60,14 +60,14 @@ const table: { readonly [S in State]: { readonly [P in State]?: State } } = {
 const echoWindow = 64
 
 /** Creates a session in the AdminDown state. It stays there until an `enable` event. */
-export const newSession = (settings: Settings, localDiscriminator: number): Session => ({
+export const createSession = (settings: BfdSettings, localDiscriminator: number): Session => ({
   settings,
   localDiscriminator,
   state: "admin-down",
-  diagnostic: diagnostic.none,
-  desiredMinTxUs: desiredWhileDown(settings),
+  diagnostic: bfdDiagnostics.none,
+  desiredMinTxUs: getSlowTransmitIntervalUs(settings),
   requiredMinRxUs: settings.requiredMinRxUs,
-  transmitUs: desiredWhileDown(settings),
+  transmitUs: getSlowTransmitIntervalUs(settings),
   receiveUs: settings.requiredMinRxUs,
   poll: "none",
   pacedUs: 0,
@@ -79,11 +79,11 @@ export function step(session: Session, event: Event, random: number): Step {
   switch (event.kind) {
     case "enable":
       return session.state === "admin-down"
-        ? changeState(forgetRemote(session), "down", diagnostic.none, random)
+        ? changeState(forgetRemote(session), "down", bfdDiagnostics.none, random)
         : [session, []]
     case "disable":
       if (session.state === "admin-down") return [session, []]
-      return and(changeState(session, "admin-down", diagnostic.administrativelyDown, random), cancel("detect"))
+      return and(changeState(session, "admin-down", bfdDiagnostics.administrativelyDown, random), cancel("detect"))
     case "settings":
       return changeSettings(session, event.settings, random)
     case "received":
@@ -105,19 +105,19 @@ function onTimer(session: Session, timer: Timer, random: number): Step {
       // The remote discriminator is cleared after a Detection Time, in any state (RFC 5880 §6.8.1).
       const withoutRemote = forgetRemote(session)
       if (session.state === "down" || session.state === "admin-down") return pace(withoutRemote, random)
-      return changeState(withoutRemote, "down", diagnostic.detectionTimeExpired, random)
+      return changeState(withoutRemote, "down", bfdDiagnostics.detectionTimeExpired, random)
     }
     case "echo":
       return sendEcho(session)
     case "echo-detect":
-      return session.echo.active ? changeState(session, "down", diagnostic.echoFailed, random) : [session, []]
+      return session.echo.active ? changeState(session, "down", bfdDiagnostics.echoFailed, random) : [session, []]
     default:
       return timer satisfies never
   }
 }
 
 /** Processes a Control packet that has been matched to this session (RFC 5880 §6.8.6). */
-function onPacket(before: Session, packet: Packet, random: number): Step {
+function onPacket(before: Session, packet: BfdPacket, random: number): Step {
   const session = endPollSequence({ ...before, remote: remoteIn(packet) }, packet.final)
   // "If bfd.SessionState is AdminDown, discard the packet."
   if (session.state === "admin-down") return pace(session, random)
@@ -125,7 +125,7 @@ function onPacket(before: Session, packet: Packet, random: number): Step {
   const moved =
     to === undefined
       ? pace(session, random)
-      : changeState(session, to, to === "down" ? diagnostic.neighbourSignaledDown : diagnostic.none, random)
+      : changeState(session, to, to === "down" ? bfdDiagnostics.neighbourSignaledDown : bfdDiagnostics.none, random)
   return chain(
     moved,
     restartDetectionTimer,
@@ -136,7 +136,7 @@ function onPacket(before: Session, packet: Packet, random: number): Step {
   )
 }
 
-const remoteIn = (packet: Packet): RemoteState => ({
+const remoteIn = (packet: BfdPacket): RemoteState => ({
   discriminator: packet.myDiscriminator,
   state: packet.state,
   diagnostic: packet.diagnostic,
@@ -161,12 +161,12 @@ function changeState(session: Session, to: State, diagnosticCode: number, random
   const next =
     to === "up"
       ? advertise(changed, settings.desiredMinTxUs, settings.requiredMinRxUs)
-      : advertise(changed, desiredWhileDown(settings), settings.requiredMinRxUs)
+      : advertise(changed, getSlowTransmitIntervalUs(settings), settings.requiredMinRxUs)
   return chain([next, [{ kind: "state-changed", from, to }]], (now) => transmit(now, random), adjustEcho)
 }
 
-function changeSettings(before: Session, settings: Settings, random: number): Step {
-  const desired = before.state === "up" ? settings.desiredMinTxUs : desiredWhileDown(settings)
+function changeSettings(before: Session, settings: BfdSettings, random: number): Step {
+  const desired = before.state === "up" ? settings.desiredMinTxUs : getSlowTransmitIntervalUs(settings)
   // After echo mode was off, the echo path must be proven again.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
@@ -214,18 +214,18 @@ function canTransmit({ settings, state, remote, poll }: Session): boolean {
 /** Updates the transmit timer. A shorter interval applies at once, a longer one after the next packet. */
 function pace(session: Session, random: number): Step {
   if (!canTransmit(session)) return [{ ...session, pacedUs: 0 }, session.pacedUs === 0 ? [] : [cancel("transmit")]]
-  const due = session.pacedUs === 0 || transmitIntervalUs(session) < session.pacedUs
+  const due = session.pacedUs === 0 || computeTransmitIntervalUs(session) < session.pacedUs
   return due ? startPacing(session, random) : [session, []]
 }
 
 function startPacing(session: Session, random: number): Step {
-  const pacedUs = transmitIntervalUs(session)
-  const afterMs = jitteredMs(pacedUs, session.settings.detectMultiplier, random)
+  const pacedUs = computeTransmitIntervalUs(session)
+  const afterMs = applyJitterMs(pacedUs, session.settings.detectMultiplier, random)
   return [{ ...session, pacedUs }, [{ kind: "set-timer", timer: "transmit", afterMs }]]
 }
 
 function restartDetectionTimer(session: Session): Step {
-  const timeUs = detectionTimeUs(session)
+  const timeUs = computeDetectionTimeUs(session)
   return [session, timeUs === undefined ? [] : [{ kind: "set-timer", timer: "detect", afterMs: timeUs / 1000 }]]
 }
 
@@ -236,7 +236,7 @@ function forgetRemote(session: Session): Session {
 
 function send(session: Session, bit: "poll" | "final" | undefined): Effect {
   const { settings, state, remote } = session
-  const packet: Packet = {
+  const packet: BfdPacket = {
     diagnostic: session.diagnostic,
     state,
     poll: bit === "poll",
@@ -255,7 +255,7 @@ function send(session: Session, bit: "poll" | "final" | undefined): Effect {
 
 /** Starts or stops the Echo function (RFC 5880 §6.8.9). */
 function adjustEcho(session: Session): Step {
-  const active = echoIntervalUs(session) !== undefined
+  const active = computeEchoIntervalUs(session) !== undefined
   if (active === session.echo.active) return [session, []]
   const next = { ...session, echo: { ...session.echo, active } }
   if (!active) return [next, [cancel("echo"), cancel("echo-detect")]]
@@ -263,7 +263,7 @@ function adjustEcho(session: Session): Step {
 }
 
 function sendEcho(session: Session): Step {
-  const intervalUs = echoIntervalUs(session)
+  const intervalUs = computeEchoIntervalUs(session)
   if (intervalUs === undefined) return [session, []]
   const sequence = (session.echo.sequence + 1) >>> 0
   return [
@@ -283,13 +283,14 @@ function echoReturned(session: Session, sequence: number): Step {
 }
 
 function watchEchoes(session: Session): readonly Effect[] {
-  const intervalUs = echoIntervalUs(session)
+  const intervalUs = computeEchoIntervalUs(session)
   if (intervalUs === undefined) return []
   return [{ kind: "set-timer", timer: "echo-detect", afterMs: (session.settings.detectMultiplier * intervalUs) / 1000 }]
 }
 
 /** Returns how long a closing session keeps sending AdminDown (RFC 5880 §6.8.16), or 0 if the peer is unknown. */
-export const adminDownLingerMs = (session: Session): number => (remoteDetectionTimeUs(session) ?? 0) / 1000
+export const computeAdminDownLingerMs = (session: Session): number =>
+  (computeRemoteDetectionTimeUs(session) ?? 0) / 1000
 
 const cancel = (timer: Timer): Effect => ({ kind: "cancel-timer", timer })
 const and = ([session, effects]: Step, ...more: readonly Effect[]): Step => [session, [...effects, ...more]]

@@ -1,7 +1,7 @@
 import type { State } from "./packet.ts"
 
 /** The local parameters of a BFD session. Intervals are in microseconds. */
-export interface Settings {
+export interface BfdSettings {
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
   readonly detectMultiplier: number
@@ -15,7 +15,7 @@ export interface Settings {
 
 /** The state variables of a BFD session (RFC 5880 §6.8.1). */
 export interface Session {
-  readonly settings: Settings
+  readonly settings: BfdSettings
   readonly localDiscriminator: number
   readonly state: State
   /** The diagnostic code of the last state change. */

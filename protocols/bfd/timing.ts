@@ -1,4 +1,4 @@
-import type { Session, Settings } from "./state.ts"
+import type { Session, BfdSettings } from "./state.ts"
 
 /** RFC 5880 §6.8.3: "When bfd.SessionState is not Up, the system MUST set bfd.DesiredMinTxInterval to a value of not less than one second". */
 const slowUs = 1_000_000
@@ -6,30 +6,30 @@ const slowUs = 1_000_000
 const initialRemoteMinRxUs = 1
 const u32 = 2 ** 32
 
-export const desiredWhileDown = (settings: Settings): number => Math.max(settings.desiredMinTxUs, slowUs)
+export const getSlowTransmitIntervalUs = (settings: BfdSettings): number => Math.max(settings.desiredMinTxUs, slowUs)
 
 /** Returns the negotiated transmit interval before jitter (RFC 5880 §6.8.7). */
-export const transmitIntervalUs = ({ transmitUs, remote }: Session): number =>
+export const computeTransmitIntervalUs = ({ transmitUs, remote }: Session): number =>
   Math.max(transmitUs, remote?.requiredMinRxUs ?? initialRemoteMinRxUs)
 
 /** Returns the Detection Time (RFC 5880 §6.8.4), or undefined while the peer is unknown. */
-export const detectionTimeUs = ({ receiveUs, remote }: Session): number | undefined =>
+export const computeDetectionTimeUs = ({ receiveUs, remote }: Session): number | undefined =>
   remote === undefined ? undefined : remote.detectMultiplier * Math.max(receiveUs, remote.desiredMinTxUs)
 
 /** Returns the peer's Detection Time for our packets, or undefined while the peer is unknown. */
-export const remoteDetectionTimeUs = (session: Session): number | undefined =>
-  session.remote === undefined ? undefined : session.settings.detectMultiplier * transmitIntervalUs(session)
+export const computeRemoteDetectionTimeUs = (session: Session): number | undefined =>
+  session.remote === undefined ? undefined : session.settings.detectMultiplier * computeTransmitIntervalUs(session)
 
 /**
  * Returns 75 to 100% of the interval, or at most 90% with a Detect Mult of 1 (RFC 5880 §6.8.7). `random` is uniform in 0 … 2³²−1.
  */
-export function jitteredMs(intervalUs: number, detectMultiplier: number, random: number): number {
+export function applyJitterMs(intervalUs: number, detectMultiplier: number, random: number): number {
   const span = detectMultiplier === 1 ? 0.15 : 0.25
   return (intervalUs * (0.75 + (random / u32) * span)) / 1000
 }
 
 /** Returns the Echo interval, or undefined unless the session is Up and both sides allow echoes (RFC 5880 §6.8.9). */
-export function echoIntervalUs({ settings, state, remote }: Session): number | undefined {
+export function computeEchoIntervalUs({ settings, state, remote }: Session): number | undefined {
   if (settings.echoIntervalUs === undefined || state !== "up" || !remote?.requiredMinEchoRxUs) return undefined
   return Math.max(settings.echoIntervalUs, remote.requiredMinEchoRxUs)
 }

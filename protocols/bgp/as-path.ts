@@ -1,15 +1,15 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { asTrans } from "./iana.ts"
-import { viewOf } from "./writer.ts"
+import { toDataView } from "./writer.ts"
 
 /** The type of an AS_PATH segment (RFC 4271 §4.3, RFC 5065 §3). */
 export type SegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
-export interface Segment {
+export interface AsPathSegment {
   readonly type: SegmentType
   /** 1 to 255 AS numbers. */
   readonly asns: readonly number[]
 }
-export type AsPath = readonly Segment[]
+export type AsPath = readonly AsPathSegment[]
 
 const types: Readonly<Record<number, SegmentType>> = { 1: "set", 2: "sequence", 3: "confed-sequence", 4: "confed-set" }
 const codes: Readonly<Record<SegmentType, number>> = { set: 1, sequence: 2, "confed-sequence": 3, "confed-set": 4 }
@@ -18,7 +18,7 @@ const codes: Readonly<Record<SegmentType, number>> = { set: 1, sequence: 2, "con
 export function encodeAsPath(path: AsPath, fourOctet: boolean): Uint8Array {
   const width = fourOctet ? 4 : 2
   const bytes = new Uint8Array(path.reduce((sum, segment) => sum + 2 + segment.asns.length * width, 0))
-  const view = viewOf(bytes)
+  const view = toDataView(bytes)
   let at = 0
   for (const segment of path) {
     view.setUint8(at++, codes[segment.type])
@@ -35,8 +35,8 @@ export function encodeAsPath(path: AsPath, fourOctet: boolean): Uint8Array {
 /** Decodes an AS path. An unknown segment type, an empty segment or an overrun is an error (RFC 7606 §7.2). */
 export function decodeAsPath(bytes: Uint8Array, fourOctet: boolean): Result<AsPath, string> {
   const width = fourOctet ? 4 : 2
-  const view = viewOf(bytes)
-  const path: Segment[] = []
+  const view = toDataView(bytes)
+  const path: AsPathSegment[] = []
   let at = 0
   while (at < bytes.length) {
     if (bytes.length - at < 2) return err("one octet left over after the last segment")
@@ -56,7 +56,7 @@ export function decodeAsPath(bytes: Uint8Array, fourOctet: boolean): Result<AsPa
 }
 
 /** Returns the AS path length. A set counts as 1, and confederation segments as 0 (RFC 4271 §9.1.2.2, RFC 5065 §5.3). */
-export function pathLength(path: AsPath): number {
+export function countPathLength(path: AsPath): number {
   let length = 0
   for (const segment of path) {
     if (segment.type === "sequence") length += segment.asns.length
@@ -70,9 +70,9 @@ export function pathLength(path: AsPath): number {
  * AS_PATH.
  */
 export function mergeAs4Path(path: AsPath, as4Path: AsPath): AsPath {
-  let lead = pathLength(path) - pathLength(as4Path)
+  let lead = countPathLength(path) - countPathLength(as4Path)
   if (lead < 0) return path
-  const kept: Segment[] = []
+  const kept: AsPathSegment[] = []
   for (const segment of path) {
     const confederation = segment.type === "confed-sequence" || segment.type === "confed-set"
     if (lead <= 0 && !confederation) break

@@ -1,17 +1,24 @@
 import { type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type AsPath, decodeAsPath, encodeAsPath } from "./as-path.ts"
-import { ascending, type Communities, decodeExtended, decodeLarge, encodeExtended, encodeLarge } from "./communities.ts"
+import {
+  sortCommunities,
+  type Communities,
+  decodeExtendedCommunities,
+  decodeLargeCommunities,
+  encodeExtendedCommunities,
+  encodeLargeCommunities,
+} from "./communities.ts"
 import {
   decodeMpReach,
   decodeMpUnreach,
   encodeMpReach,
   encodeMpUnreach,
-  mpFamily,
+  decodeMpFamily,
   type MpReach,
   type MpUnreach,
 } from "./mp-nlri.ts"
-import { concat, u16, u32, viewOf } from "./writer.ts"
+import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
 export type Origin = "igp" | "egp" | "incomplete"
 
@@ -95,8 +102,20 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     encode: ipToBytes,
     decode: (bytes) => ipv4From(bytes),
   },
-  multiExitDisc: { code: 4, flags: OPTIONAL, malformed: "withdraw", encode: u32, decode: (bytes) => u32From(bytes) },
-  localPref: { code: 5, flags: TRANSITIVE, malformed: "withdraw", encode: u32, decode: (bytes) => u32From(bytes) },
+  multiExitDisc: {
+    code: 4,
+    flags: OPTIONAL,
+    malformed: "withdraw",
+    encode: encodeUint32,
+    decode: (bytes) => u32From(bytes),
+  },
+  localPref: {
+    code: 5,
+    flags: TRANSITIVE,
+    malformed: "withdraw",
+    encode: encodeUint32,
+    decode: (bytes) => u32From(bytes),
+  },
   atomicAggregate: {
     code: 6,
     flags: TRANSITIVE,
@@ -109,13 +128,13 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     flags: OPTIONAL | TRANSITIVE,
     malformed: "discard",
     encode: ({ asn, identifier }, { fourOctet }) =>
-      concat([fourOctet ? u32(asn) : u16(asn > 0xffff ? 23456 : asn), ipToBytes(identifier)]),
+      concatBytes([fourOctet ? encodeUint32(asn) : encodeUint16(asn > 0xffff ? 23456 : asn), ipToBytes(identifier)]),
     decode(bytes, { fourOctet }) {
       const width = fourOctet ? 4 : 2
       if (bytes.length !== width + 4) return wrongLength(width + 4, bytes)
       const identifier = ipv4From(bytes.subarray(width))
       if (!identifier.ok) return identifier
-      const view = viewOf(bytes)
+      const view = toDataView(bytes)
       return ok({ asn: fourOctet ? view.getUint32(0) : view.getUint16(0), identifier: identifier.value })
     },
   },
@@ -123,18 +142,18 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     code: 8,
     flags: OPTIONAL | TRANSITIVE,
     malformed: "withdraw",
-    encode: (communities) => concat(ascending(communities).map(u32)),
+    encode: (communities) => concatBytes(sortCommunities(communities).map(encodeUint32)),
     decode(bytes) {
       if (bytes.length === 0 || bytes.length % 4 !== 0) return err(`length ${bytes.length} is not a multiple of 4`)
-      const view = viewOf(bytes)
-      return ok(ascending(Array.from({ length: bytes.length / 4 }, (_, i) => view.getUint32(i * 4))))
+      const view = toDataView(bytes)
+      return ok(sortCommunities(Array.from({ length: bytes.length / 4 }, (_, i) => view.getUint32(i * 4))))
     },
   },
   mpReach: {
     code: 14,
     flags: OPTIONAL,
     malformed: "reset",
-    isSupported: (bytes) => mpFamily(bytes) !== undefined || bytes.length < 3,
+    isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpReach,
     decode: (bytes) => decodeMpReach(bytes),
   },
@@ -142,7 +161,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     code: 15,
     flags: OPTIONAL,
     malformed: "reset",
-    isSupported: (bytes) => mpFamily(bytes) !== undefined || bytes.length < 3,
+    isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpUnreach,
     decode: (bytes) => decodeMpUnreach(bytes),
   },
@@ -150,15 +169,15 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     code: 16,
     flags: OPTIONAL | TRANSITIVE,
     malformed: "withdraw",
-    encode: encodeExtended,
-    decode: (bytes) => decodeExtended(bytes),
+    encode: encodeExtendedCommunities,
+    decode: (bytes) => decodeExtendedCommunities(bytes),
   },
   largeCommunities: {
     code: 32,
     flags: OPTIONAL | TRANSITIVE,
     malformed: "withdraw",
-    encode: encodeLarge,
-    decode: (bytes) => decodeLarge(bytes),
+    encode: encodeLargeCommunities,
+    decode: (bytes) => decodeLargeCommunities(bytes),
   },
   as4Path: {
     code: 17,
@@ -175,7 +194,7 @@ const wrongLength = (need: number, bytes: Uint8Array): { ok: false; error: strin
   err(`length ${bytes.length}, want ${need}`)
 
 const u32From = (bytes: Uint8Array): Result<number, string> =>
-  bytes.length === 4 ? ok(viewOf(bytes).getUint32(0)) : wrongLength(4, bytes)
+  bytes.length === 4 ? ok(toDataView(bytes).getUint32(0)) : wrongLength(4, bytes)
 
 function ipv4From(bytes: Uint8Array): Result<Ip, string> {
   const ip = bytes.length === 4 ? ipFromBytes(bytes) : undefined
@@ -190,22 +209,22 @@ export function encodeAttributes(attributes: PathAttributes, context: AttributeC
   const parts: { readonly code: number; readonly bytes: Uint8Array }[] = []
   const add = <T>(row: AttributeCodec<T>, value: T | undefined): void => {
     if (value !== undefined) {
-      parts.push({ code: row.code, bytes: withHeader(row.flags, row.code, row.encode(value, context)) })
+      parts.push({ code: row.code, bytes: withAttributeHeader(row.flags, row.code, row.encode(value, context)) })
     }
   }
   for (const name of Object.keys(attributeCodecs) as (keyof Known)[]) {
     add(attributeCodecs[name] as AttributeCodec<unknown>, attributes[name])
   }
   for (const { flags, code, value } of attributes.unknown ?? []) {
-    parts.push({ code, bytes: withHeader(flags, code, value) })
+    parts.push({ code, bytes: withAttributeHeader(flags, code, value) })
   }
-  return concat(parts.sort((a, b) => rank(a.code) - rank(b.code)).map(({ bytes }) => bytes))
+  return concatBytes(parts.sort((a, b) => rank(a.code) - rank(b.code)).map(({ bytes }) => bytes))
 }
 
 const rank = (code: number): number => (code === 14 || code === 15 ? code - 15 : code)
 
-export function withHeader(flags: number, code: number, value: Uint8Array): Uint8Array {
+export function withAttributeHeader(flags: number, code: number, value: Uint8Array): Uint8Array {
   return value.length > 255
-    ? concat([Uint8Array.of(flags | EXTENDED_LENGTH, code), u16(value.length), value])
-    : concat([Uint8Array.of(flags & ~EXTENDED_LENGTH, code, value.length), value])
+    ? concatBytes([Uint8Array.of(flags | EXTENDED_LENGTH, code), encodeUint16(value.length), value])
+    : concatBytes([Uint8Array.of(flags & ~EXTENDED_LENGTH, code, value.length), value])
 }

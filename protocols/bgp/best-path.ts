@@ -1,11 +1,11 @@
 import { ipToNumber, type Ip } from "../ip.ts"
-import { pathLength } from "./as-path.ts"
+import { countPathLength } from "./as-path.ts"
 import type { Origin } from "./attributes.ts"
-import type { InRoute } from "./rib-in.ts"
+import type { ReceivedRoute } from "./rib-in.ts"
 
 /** A route and the session on which it was received. */
 export interface PathCandidate {
-  readonly route: InRoute
+  readonly route: ReceivedRoute
   /** Name of the peer. */
   readonly peer: string
   readonly external: boolean
@@ -17,9 +17,9 @@ export interface PathCandidate {
  * path, lowest origin, lowest MED per neighboring AS, eBGP before iBGP. IGP cost is ignored, and router IDs only order
  * the result.
  */
-export function bestPaths(candidates: readonly PathCandidate[]): readonly PathCandidate[] {
+export function selectBestPaths(candidates: readonly PathCandidate[]): readonly PathCandidate[] {
   let left = lowest(candidates, ({ route }) => -route.localPref)
-  left = lowest(left, ({ route }) => pathLength(route.asPath))
+  left = lowest(left, ({ route }) => countPathLength(route.asPath))
   left = lowest(left, ({ route }) => originRank[route.origin])
   left = [...Map.groupBy(left, neighbourOf).values()].flatMap((group) => lowest(group, ({ route }) => route.med))
   left = lowest(left, ({ external }) => (external ? 0 : 1))

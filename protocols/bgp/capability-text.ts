@@ -1,5 +1,5 @@
 import type { Capability } from "./capability.ts"
-import { type AfiSafi, familyFrom } from "./family.ts"
+import { type AfiSafi, toFamily } from "./family.ts"
 import { afi, capabilityCode, capabilityNames } from "./iana.ts"
 
 const codes: Readonly<Record<Exclude<Capability["kind"], "unknown">, number>> = {
@@ -12,7 +12,7 @@ const codes: Readonly<Record<Exclude<Capability["kind"], "unknown">, number>> = 
   "enhanced-route-refresh": capabilityCode.enhancedRouteRefresh,
 }
 
-export const capabilityCodeOf = (capability: Capability): number =>
+export const getCapabilityCode = (capability: Capability): number =>
   capability.kind === "unknown" ? capability.code : codes[capability.kind]
 
 /**
@@ -20,7 +20,7 @@ export const capabilityCodeOf = (capability: Capability): number =>
  * number.
  */
 export function describeCapability(capability: Capability): string {
-  const code = capabilityCodeOf(capability)
+  const code = getCapabilityCode(capability)
   const name = capabilityNames[code] ?? `capability ${code}`
   const more = detailOf(capability)
   return more === "" ? name : `${name}: ${more}`
@@ -56,7 +56,7 @@ function detailOf(capability: Capability): string {
 }
 
 function familyText(number: AfiSafi): string {
-  const family = familyFrom(number)
+  const family = toFamily(number)
   if (family === undefined) return `AFI ${number.afi} SAFI ${number.safi}`
   return family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast"
 }

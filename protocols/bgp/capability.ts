@@ -1,6 +1,6 @@
 import type { AfiSafi } from "./family.ts"
 import { capabilityCode } from "./iana.ts"
-import { concat, u16, u32, viewOf } from "./writer.ts"
+import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
 /** A BGP capability (RFC 5492 §4). An unknown one keeps its raw value. */
 export type Capability =
@@ -36,26 +36,35 @@ const forwardingFlag = 0x80
 
 export function encodeCapability(capability: Capability): Uint8Array {
   const [code, value] = capabilityParts(capability)
-  return concat([Uint8Array.of(code, value.length), value])
+  return concatBytes([Uint8Array.of(code, value.length), value])
 }
 
 function capabilityParts(capability: Capability): [code: number, value: Uint8Array] {
   switch (capability.kind) {
     case "multiprotocol":
-      return [capabilityCode.multiprotocol, concat([u16(capability.afi), Uint8Array.of(0, capability.safi)])]
+      return [
+        capabilityCode.multiprotocol,
+        concatBytes([encodeUint16(capability.afi), Uint8Array.of(0, capability.safi)]),
+      ]
     case "route-refresh":
       return [capabilityCode.routeRefresh, new Uint8Array(0)]
     case "extended-next-hop":
       return [
         capabilityCode.extendedNextHop,
-        concat(capability.encodings.flatMap(({ afi, safi, nextHopAfi }) => [u16(afi), u16(safi), u16(nextHopAfi)])),
+        concatBytes(
+          capability.encodings.flatMap(({ afi, safi, nextHopAfi }) => [
+            encodeUint16(afi),
+            encodeUint16(safi),
+            encodeUint16(nextHopAfi),
+          ]),
+        ),
       ]
     case "extended-message":
       return [capabilityCode.extendedMessage, new Uint8Array(0)]
     case "graceful-restart":
       return [capabilityCode.gracefulRestart, restartBytes(capability)]
     case "four-octet-as":
-      return [capabilityCode.fourOctetAs, u32(capability.asn)]
+      return [capabilityCode.fourOctetAs, encodeUint32(capability.asn)]
     case "enhanced-route-refresh":
       return [capabilityCode.enhancedRouteRefresh, new Uint8Array(0)]
     case "unknown":
@@ -65,10 +74,10 @@ function capabilityParts(capability: Capability): [code: number, value: Uint8Arr
 
 function restartBytes({ restarting, notifications, seconds, families }: GracefulRestart): Uint8Array {
   const flags = (restarting ? restartFlag : 0) | (notifications ? notificationFlag : 0)
-  return concat([
-    u16(flags | Math.min(seconds, 0xfff)),
+  return concatBytes([
+    encodeUint16(flags | Math.min(seconds, 0xfff)),
     ...families.flatMap(({ afi, safi, forwarding }) => [
-      u16(afi),
+      encodeUint16(afi),
       Uint8Array.of(safi, forwarding ? forwardingFlag : 0),
     ]),
   ])
@@ -76,7 +85,7 @@ function restartBytes({ restarting, notifications, seconds, families }: Graceful
 
 /** Decodes the value of a capability. Returns an error message if its length is invalid. */
 export function decodeCapability(code: number, value: Uint8Array): Capability | string {
-  const view = viewOf(value)
+  const view = toDataView(value)
   const wrong = `capability ${code} has the invalid length ${value.length}`
   switch (code) {
     case capabilityCode.multiprotocol:

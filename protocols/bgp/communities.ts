@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { concat, u16, u32, viewOf } from "./writer.ts"
+import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
 /** A large community, which is three 32-bit numbers (RFC 8092 §3). */
 export type LargeCommunity = readonly [globalAdministrator: number, data1: number, data2: number]
@@ -34,9 +34,9 @@ export function parseCommunities(texts: readonly string[]): Result<Communities, 
     else return unknown(text)
   }
   return ok({
-    ...(classic.size === 0 ? {} : { communities: ascending([...classic]) }),
+    ...(classic.size === 0 ? {} : { communities: sortCommunities([...classic]) }),
     ...(extended.size === 0 ? {} : { extendedCommunities: [...extended].sort() }),
-    ...(large.size === 0 ? {} : { largeCommunities: ascendingLarge([...large.values()]) }),
+    ...(large.size === 0 ? {} : { largeCommunities: sortLargeCommunities([...large.values()]) }),
   })
 }
 
@@ -49,42 +49,42 @@ const isType = (text: string | undefined): text is keyof typeof subtypes => text
 /** Encodes an extended community: a 2-octet ASN with a 4-octet value (RFC 4360 §3.1), or the reverse (RFC 5668 §2). */
 function extendedFrom(type: keyof typeof subtypes, asn: number, value: number): string | undefined {
   if (asn <= 0xffff && value <= 0xffff_ffff) {
-    return hex(concat([Uint8Array.of(0x00, subtypes[type]), u16(asn), u32(value)]))
+    return hex(concatBytes([Uint8Array.of(0x00, subtypes[type]), encodeUint16(asn), encodeUint32(value)]))
   }
   if (asn > 0xffff_ffff || value > 0xffff) return undefined
-  return hex(concat([Uint8Array.of(0x02, subtypes[type]), u32(asn), u16(value)]))
+  return hex(concatBytes([Uint8Array.of(0x02, subtypes[type]), encodeUint32(asn), encodeUint16(value)]))
 }
 
-export const ascending = (numbers: readonly number[]): readonly number[] => [...numbers].sort((a, b) => a - b)
+export const sortCommunities = (numbers: readonly number[]): readonly number[] => [...numbers].sort((a, b) => a - b)
 
-export const ascendingLarge = (communities: readonly LargeCommunity[]): readonly LargeCommunity[] =>
+export const sortLargeCommunities = (communities: readonly LargeCommunity[]): readonly LargeCommunity[] =>
   [...communities].sort((a, b) => a[0] - b[0] || a[1] - b[1] || a[2] - b[2])
 
 const hex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")
 
-export const encodeExtended = (communities: readonly string[]): Uint8Array =>
-  concat(
+export const encodeExtendedCommunities = (communities: readonly string[]): Uint8Array =>
+  concatBytes(
     communities.map((text) => Uint8Array.from({ length: 8 }, (_, i) => parseInt(text.slice(i * 2, i * 2 + 2), 16))),
   )
 
 /** Decodes extended communities. The length must be a multiple of 8 (RFC 7606 §7.14). */
-export function decodeExtended(bytes: Uint8Array): Result<readonly string[], string> {
+export function decodeExtendedCommunities(bytes: Uint8Array): Result<readonly string[], string> {
   if (bytes.length === 0 || bytes.length % 8 !== 0) return err(`length ${bytes.length} is not a multiple of 8`)
   const texts = Array.from({ length: bytes.length / 8 }, (_, i) => hex(bytes.subarray(i * 8, i * 8 + 8)))
   return ok([...new Set(texts)].sort())
 }
 
-export const encodeLarge = (communities: readonly LargeCommunity[]): Uint8Array =>
-  concat(ascendingLarge(communities).flatMap((community) => community.map(u32)))
+export const encodeLargeCommunities = (communities: readonly LargeCommunity[]): Uint8Array =>
+  concatBytes(sortLargeCommunities(communities).flatMap((community) => community.map(encodeUint32)))
 
 /** Decodes large communities and removes duplicates. The length must be a multiple of 12 (RFC 8092 §5, §6). */
-export function decodeLarge(bytes: Uint8Array): Result<readonly LargeCommunity[], string> {
+export function decodeLargeCommunities(bytes: Uint8Array): Result<readonly LargeCommunity[], string> {
   if (bytes.length === 0 || bytes.length % 12 !== 0) return err(`length ${bytes.length} is not a multiple of 12`)
-  const view = viewOf(bytes)
+  const view = toDataView(bytes)
   const found = new Map<string, LargeCommunity>()
   for (let at = 0; at < bytes.length; at += 12) {
     const community: LargeCommunity = [view.getUint32(at), view.getUint32(at + 4), view.getUint32(at + 8)]
     found.set(community.join(":"), community)
   }
-  return ok(ascendingLarge([...found.values()]))
+  return ok(sortLargeCommunities([...found.values()]))
 }

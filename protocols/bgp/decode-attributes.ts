@@ -12,8 +12,8 @@ import {
   type UnknownAttribute,
 } from "./attributes.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
-import { type ProtocolError, protocolError } from "./notification.ts"
-import { viewOf } from "./writer.ts"
+import { type ProtocolError, createProtocolError } from "./notification.ts"
+import { toDataView } from "./writer.ts"
 
 /** An error that does not reset the session (RFC 7606 §2): attribute discard or treat-as-withdraw. */
 export interface AttributeError {
@@ -88,7 +88,7 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
 
 /** Splits the path attributes without decoding them. A length error causes treat-as-withdraw (RFC 7606 §4). */
 function* split(bytes: Uint8Array, errors: AttributeError[]): Generator<Raw> {
-  const view = viewOf(bytes)
+  const view = toDataView(bytes)
   let at = 0
   while (at < bytes.length) {
     const flags = view.getUint8(at)
@@ -121,12 +121,12 @@ function joinAsPaths({ as4Path, ...attributes }: PathAttributes, { fourOctet }: 
 }
 
 const malformedList = (reason: string): { ok: false; error: ProtocolError } =>
-  err(protocolError(errorCode.update, updateSubcode.malformedAttributeList, reason))
+  err(createProtocolError(errorCode.update, updateSubcode.malformedAttributeList, reason))
 
 /** Builds the error for a malformed attribute that resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
 const malformed = (raw: Raw, reason: string): { ok: false; error: ProtocolError } =>
   err(
-    protocolError(
+    createProtocolError(
       errorCode.update,
       updateSubcode.optionalAttribute,
       `attribute ${raw.code}: ${reason}`,
@@ -136,7 +136,7 @@ const malformed = (raw: Raw, reason: string): { ok: false; error: ProtocolError 
 
 const unrecognized = (raw: Raw): { ok: false; error: ProtocolError } =>
   err(
-    protocolError(
+    createProtocolError(
       errorCode.update,
       updateSubcode.unrecognizedWellKnown,
       `well-known attribute ${raw.code} is unknown`,

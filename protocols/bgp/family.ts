@@ -13,7 +13,7 @@ export const afiSafiOf: Readonly<Record<Family, AfiSafi>> = {
 }
 
 /** Returns undefined unless the AFI and SAFI denote IPv4 or IPv6 unicast. */
-export function familyFrom(number: AfiSafi): Family | undefined {
+export function toFamily(number: AfiSafi): Family | undefined {
   if (number.safi !== safi.unicast) return undefined
   if (number.afi === afi.ipv4) return "ipv4"
   return number.afi === afi.ipv6 ? "ipv6" : undefined

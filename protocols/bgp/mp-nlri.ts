@@ -1,9 +1,9 @@
-import { type Family, familyOf, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
+import { type Family, getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { afiSafiOf, familyFrom } from "./family.ts"
-import { decodeNlri, nlriBytes } from "./nlri.ts"
-import { concat, u16, viewOf } from "./writer.ts"
+import { afiSafiOf, toFamily } from "./family.ts"
+import { decodeNlri, encodeNlri } from "./nlri.ts"
+import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /** MP_REACH_NLRI: the routes of one family and their common next hop (RFC 4760 §3). */
 export interface MpReach extends MpNextHop {
@@ -25,29 +25,29 @@ export interface MpUnreach {
 }
 
 /** Encodes the part of MP_REACH_NLRI before the NLRI. */
-export function mpReachHead(family: Family, { nextHop, linkLocal }: MpNextHop): Uint8Array {
-  const hops = concat(linkLocal === undefined ? [ipToBytes(nextHop)] : [ipToBytes(nextHop), ipToBytes(linkLocal)])
+export function encodeMpReachHeader(family: Family, { nextHop, linkLocal }: MpNextHop): Uint8Array {
+  const hops = concatBytes(linkLocal === undefined ? [ipToBytes(nextHop)] : [ipToBytes(nextHop), ipToBytes(linkLocal)])
   const { afi, safi } = afiSafiOf[family]
-  return concat([u16(afi), Uint8Array.of(safi, hops.length), hops, Uint8Array.of(0)])
+  return concatBytes([encodeUint16(afi), Uint8Array.of(safi, hops.length), hops, Uint8Array.of(0)])
 }
 
-export function mpUnreachHead(family: Family): Uint8Array {
+export function encodeMpUnreachHeader(family: Family): Uint8Array {
   const { afi, safi } = afiSafiOf[family]
-  return concat([u16(afi), Uint8Array.of(safi)])
+  return concatBytes([encodeUint16(afi), Uint8Array.of(safi)])
 }
 
 export const encodeMpReach = (value: MpReach): Uint8Array =>
-  concat([mpReachHead(value.family, value), nlriBytes(value.nlri)])
+  concatBytes([encodeMpReachHeader(value.family, value), encodeNlri(value.nlri)])
 
 export const encodeMpUnreach = ({ family, withdrawn }: MpUnreach): Uint8Array =>
-  concat([mpUnreachHead(family), nlriBytes(withdrawn)])
+  concatBytes([encodeMpUnreachHeader(family), encodeNlri(withdrawn)])
 
 /** Returns the attribute's family, or undefined if it is unsupported or truncated. */
-export const mpFamily = (bytes: Uint8Array): Family | undefined =>
-  bytes.length < 3 ? undefined : familyFrom({ afi: viewOf(bytes).getUint16(0), safi: bytes[2] ?? 0 })
+export const decodeMpFamily = (bytes: Uint8Array): Family | undefined =>
+  bytes.length < 3 ? undefined : toFamily({ afi: toDataView(bytes).getUint16(0), safi: bytes[2] ?? 0 })
 
 export function decodeMpReach(bytes: Uint8Array): Result<MpReach, string> {
-  const family = mpFamily(bytes)
+  const family = decodeMpFamily(bytes)
   const hopLength = bytes[3]
   if (family === undefined || hopLength === undefined) return err("cut short")
   // The octet behind the next hop is reserved (RFC 4760 §3).
@@ -66,11 +66,11 @@ function hopsFrom(bytes: Uint8Array, family: Family): MpNextHop | undefined {
   const nextHop = ipFromBytes(bytes.subarray(0, Math.min(bytes.length, 16)))
   if (nextHop === undefined) return undefined
   const linkLocal = bytes.length === 32 ? ipFromBytes(bytes.subarray(16)) : undefined
-  return linkLocal === undefined || familyOf(linkLocal) === "ipv4" ? { nextHop } : { nextHop, linkLocal }
+  return linkLocal === undefined || getIpFamily(linkLocal) === "ipv4" ? { nextHop } : { nextHop, linkLocal }
 }
 
 export function decodeMpUnreach(bytes: Uint8Array): Result<MpUnreach, string> {
-  const family = mpFamily(bytes)
+  const family = decodeMpFamily(bytes)
   if (family === undefined) return err("cut short")
   const withdrawn = decodeNlri(bytes.subarray(3), family)
   return withdrawn.ok ? ok({ family, withdrawn: withdrawn.value }) : err(withdrawn.error.reasons)

@@ -1,18 +1,18 @@
 import type { Family, Ip } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { familyFrom } from "./family.ts"
+import { toFamily } from "./family.ts"
 import { afi, errorCode, openSubcode } from "./iana.ts"
-import { type ProtocolError, protocolError } from "./notification.ts"
+import { type ProtocolError, createProtocolError } from "./notification.ts"
 import {
-  asnOf,
-  capability,
+  getOpenAsn,
+  findCapability,
   expectsEndOfRib,
   type CapabilityOffer,
   type Open,
-  plainOffer,
-  speaksFourOctetAs,
+  defaultCapabilityOffer,
+  supportsFourOctetAs,
 } from "./open.ts"
-import { u16 } from "./writer.ts"
+import { encodeUint16 } from "./writer.ts"
 
 /** The session parameters negotiated in the OPEN exchange. */
 export interface NegotiatedParameters {
@@ -58,14 +58,14 @@ export interface LocalParameters {
 
 /** Validates the peer's OPEN and negotiates the session parameters (RFC 4271 §6.2, RFC 6793 §4.1, RFC 6286 §2.2). */
 export function acceptOpen(open: Open, ours: LocalParameters): Result<NegotiatedParameters, ProtocolError> {
-  const asn = asnOf(open)
+  const asn = getOpenAsn(open)
   if (!isExpectedAsn(asn, ours))
     return refused(openSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${wantedText(ours)}`)
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
     return refused(
       openSubcode.unacceptableHoldTime,
       `hold time of ${open.holdSeconds} s, must be 0 or at least 3`,
-      u16(open.holdSeconds),
+      encodeUint16(open.holdSeconds),
     )
   }
   if (open.identifier === "0.0.0.0") return refused(openSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
@@ -75,8 +75,8 @@ export function acceptOpen(open: Open, ours: LocalParameters): Result<Negotiated
   return ok({
     peerASN: asn,
     holdSeconds: Math.min(ours.holdSeconds, open.holdSeconds),
-    fourOctet: speaksFourOctetAs(open),
-    ...negotiateCapabilities(open, ours.offer ?? plainOffer),
+    fourOctet: supportsFourOctetAs(open),
+    ...negotiateCapabilities(open, ours.offer ?? defaultCapabilityOffer),
     endOfRib: expectsEndOfRib(open),
     peerIdentifier: open.identifier,
   })
@@ -85,17 +85,17 @@ export function acceptOpen(open: Open, ours: LocalParameters): Result<Negotiated
 /** Returns the capabilities that both sides advertised (RFC 5492 §3). */
 function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<NegotiatedParameters, NegotiatedField> {
   const theirs = familiesOf(open)
-  const restart = capability(open, "graceful-restart")
-  const encodings = capability(open, "extended-next-hop")?.encodings ?? []
-  const enhanced = capability(open, "enhanced-route-refresh") !== undefined ? "enhanced" : "plain"
+  const restart = findCapability(open, "graceful-restart")
+  const encodings = findCapability(open, "extended-next-hop")?.encodings ?? []
+  const enhanced = findCapability(open, "enhanced-route-refresh") !== undefined ? "enhanced" : "plain"
   const { gracefulRestart } = offer
   return {
     families: offer.families.filter((family) => theirs.has(family)),
     extendedNextHop:
       offer.extendedNextHop === true &&
-      encodings.some((one) => familyFrom(one) === "ipv4" && one.nextHopAfi === afi.ipv6),
-    extendedMessage: offer.extendedMessage === true && capability(open, "extended-message") !== undefined,
-    routeRefresh: offer.routeRefresh && capability(open, "route-refresh") !== undefined ? enhanced : "no",
+      encodings.some((one) => toFamily(one) === "ipv4" && one.nextHopAfi === afi.ipv6),
+    extendedMessage: offer.extendedMessage === true && findCapability(open, "extended-message") !== undefined,
+    routeRefresh: offer.routeRefresh && findCapability(open, "route-refresh") !== undefined ? enhanced : "no",
     ...(gracefulRestart === undefined || restart === undefined
       ? {}
       : { gracefulRestart: { seconds: gracefulRestart.seconds, notifications: restart.notifications } }),
@@ -107,7 +107,7 @@ type NegotiatedField = "families" | "extendedNextHop" | "extendedMessage" | "rou
 function familiesOf({ capabilities }: Open): ReadonlySet<Family> {
   const named = capabilities.filter((one) => one.kind === "multiprotocol")
   if (named.length === 0) return new Set(["ipv4"])
-  return new Set(named.map(familyFrom).filter((family) => family !== undefined))
+  return new Set(named.map(toFamily).filter((family) => family !== undefined))
 }
 
 function isExpectedAsn(asn: number, { myASN, peerASN }: LocalParameters): boolean {
@@ -123,4 +123,4 @@ function wantedText({ myASN, peerASN }: LocalParameters): string {
 }
 
 const refused = (subcode: number, reason: string, data?: Uint8Array): { ok: false; error: ProtocolError } =>
-  err(protocolError(errorCode.open, subcode, reason, data))
+  err(createProtocolError(errorCode.open, subcode, reason, data))

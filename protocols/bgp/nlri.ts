@@ -1,11 +1,11 @@
 import { type Family, type Ip, ipFromBytes } from "../ip.ts"
-import { bitsOf, type Prefix } from "../prefix.ts"
+import { getAddressBits, type Prefix } from "../prefix.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
-import { type ProtocolError, protocolError } from "./notification.ts"
+import { type ProtocolError, createProtocolError } from "./notification.ts"
 
 /** Returns the encoded size of a prefix: a length octet and the significant address octets (RFC 4271 §4.3). */
-export const nlriLength = (prefix: Prefix): number => 1 + ((prefix.length + 7) >> 3)
+export const getNlriLength = (prefix: Prefix): number => 1 + ((prefix.length + 7) >> 3)
 
 /** Writes a prefix at offset `at` and returns the next offset. The buffer must be large enough. */
 export function writeNlri(prefix: Prefix, into: Uint8Array, at: number): number {
@@ -16,8 +16,8 @@ export function writeNlri(prefix: Prefix, into: Uint8Array, at: number): number 
   return at + 1 + octets
 }
 
-export function nlriBytes(prefixes: readonly Prefix[]): Uint8Array {
-  const bytes = new Uint8Array(prefixes.reduce((sum, prefix) => sum + nlriLength(prefix), 0))
+export function encodeNlri(prefixes: readonly Prefix[]): Uint8Array {
+  const bytes = new Uint8Array(prefixes.reduce((sum, prefix) => sum + getNlriLength(prefix), 0))
   let at = 0
   for (const prefix of prefixes) at = writeNlri(prefix, bytes, at)
   return bytes
@@ -66,7 +66,7 @@ const dot = 46
 const slash = 47
 
 /** A fast path of `parsePrefix` for canonical IPv4 prefixes. Returns undefined for any other text. */
-export function canonicalIpv4Prefix(text: string): Prefix | undefined {
+export function parseCanonicalIpv4Prefix(text: string): Prefix | undefined {
   let bits = 0
   let number = none
   let ended = 0
@@ -99,7 +99,7 @@ const none = -1
 /** Decodes a sequence of prefixes, and clears their host bits (RFC 4271 §4.3). */
 export function decodeNlri(bytes: Uint8Array, family: Family): Result<readonly Prefix[], ProtocolError> {
   const prefixes: Prefix[] = []
-  const bits = bitsOf(family)
+  const bits = getAddressBits(family)
   let at = 0
   while (at < bytes.length) {
     const length = bytes[at] ?? 0
@@ -113,7 +113,7 @@ export function decodeNlri(bytes: Uint8Array, family: Family): Result<readonly P
 }
 
 function prefixFrom(bytes: Uint8Array, at: number, length: number, family: Family): Prefix {
-  const octets = Uint8Array.from({ length: bitsOf(family) / 8 }, (_, index) => {
+  const octets = Uint8Array.from({ length: getAddressBits(family) / 8 }, (_, index) => {
     const bits = Math.min(8, Math.max(0, length - index * 8))
     return (bytes[at + index] ?? 0) & (0xff00 >> bits)
   })
@@ -124,4 +124,4 @@ function prefixFrom(bytes: Uint8Array, at: number, length: number, family: Famil
 }
 
 const invalid = (reason: string): { ok: false; error: ProtocolError } =>
-  err(protocolError(errorCode.update, updateSubcode.invalidNetworkField, reason))
+  err(createProtocolError(errorCode.update, updateSubcode.invalidNetworkField, reason))

@@ -18,14 +18,14 @@ export interface ProtocolError {
 
 const nothing = new Uint8Array(0)
 
-export const notification = (code: number, subcode: number, data: Uint8Array = nothing): Notification => ({
+export const createNotification = (code: number, subcode: number, data: Uint8Array = nothing): Notification => ({
   kind: "notification",
   code,
   subcode,
   data,
 })
 
-export const protocolError = (
+export const createProtocolError = (
   code: number,
   subcode: number,
   reasons: string,
@@ -44,19 +44,19 @@ const communicationLimit = 255
  * Builds a Cease, with a shutdown communication if the subcode allows one (RFC 9003). Truncates long text at a
  * character boundary.
  */
-export function cease(subcode: number, communication?: string): Notification {
-  if (communication === undefined || !carriesText(subcode)) return notification(errorCode.cease, subcode)
+export function createCease(subcode: number, communication?: string): Notification {
+  if (communication === undefined || !carriesText(subcode)) return createNotification(errorCode.cease, subcode)
   const text = new Uint8Array(communicationLimit)
   const { written } = new TextEncoder().encodeInto(communication, text)
   const data = new Uint8Array(written + 1)
   data[0] = written
   data.set(text.subarray(0, written), 1)
-  return notification(errorCode.cease, subcode, data)
+  return createNotification(errorCode.cease, subcode, data)
 }
 
 /** Wraps a NOTIFICATION in a Hard Reset, which also ends graceful restart (RFC 8538 §3.1). */
-export const hardReset = ({ code, subcode, data }: Notification): Notification =>
-  notification(errorCode.cease, ceaseSubcode.hardReset, Uint8Array.of(code, subcode, ...data))
+export const toHardReset = ({ code, subcode, data }: Notification): Notification =>
+  createNotification(errorCode.cease, ceaseSubcode.hardReset, Uint8Array.of(code, subcode, ...data))
 
 const carriesText = (subcode: number): boolean =>
   subcode === ceaseSubcode.administrativeShutdown || subcode === ceaseSubcode.administrativeReset

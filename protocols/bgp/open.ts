@@ -3,14 +3,14 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { type Capability, encodeCapability, decodeCapability } from "./capability.ts"
 import { afiSafiOf, families as allFamilies } from "./family.ts"
 import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"
-import { type ProtocolError, protocolError } from "./notification.ts"
-import { concat, u16, viewOf } from "./writer.ts"
+import { type ProtocolError, createProtocolError } from "./notification.ts"
+import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /** An OPEN message (RFC 4271 §4.2). */
 export interface Open {
   readonly kind: "open"
   readonly version: number
-  /** The 2-octet My Autonomous System field, which is AS_TRANS for a larger number. `asnOf` returns the real one. */
+  /** The 2-octet My Autonomous System field, which is AS_TRANS for a larger number. `getOpenAsn` returns the real one. */
   readonly myAs: number
   readonly holdSeconds: number
   readonly identifier: Ip
@@ -41,9 +41,9 @@ export interface OfferedRestart {
 }
 
 /** The capabilities of MetalLB's native speaker. They produce an identical OPEN. */
-export const plainOffer: CapabilityOffer = { families: allFamilies }
+export const defaultCapabilityOffer: CapabilityOffer = { families: allFamilies }
 
-export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offer = plainOffer): Open {
+export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offer = defaultCapabilityOffer): Open {
   const { families, extendedNextHop, routeRefresh, extendedMessage, gracefulRestart } = offer
   const capabilities: Capability[] = families.map((family) => ({ kind: "multiprotocol", ...afiSafiOf[family] }))
   if (extendedNextHop) {
@@ -61,12 +61,12 @@ export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offe
 }
 
 /** Returns the sender's AS number, preferring the 4-octet capability (RFC 6793 §4.1). */
-export const asnOf = (open: Open): number => fourOctetAs(open) ?? open.myAs
-export const speaksFourOctetAs = (open: Open): boolean => fourOctetAs(open) !== undefined
+export const getOpenAsn = (open: Open): number => fourOctetAs(open) ?? open.myAs
+export const supportsFourOctetAs = (open: Open): boolean => fourOctetAs(open) !== undefined
 
-const fourOctetAs = (open: Open): number | undefined => capability(open, "four-octet-as")?.asn
+const fourOctetAs = (open: Open): number | undefined => findCapability(open, "four-octet-as")?.asn
 
-export function capability<K extends Capability["kind"]>(
+export function findCapability<K extends Capability["kind"]>(
   { capabilities }: Open,
   kind: K,
 ): Extract<Capability, { kind: K }> | undefined {
@@ -79,15 +79,15 @@ export const expectsEndOfRib = ({ capabilities }: Open): boolean =>
 
 /** Encodes an OPEN without the message header. All capabilities go into one optional parameter. */
 export function encodeOpenBody(open: Open): Uint8Array {
-  const capabilities = concat(open.capabilities.map(encodeCapability))
+  const capabilities = concatBytes(open.capabilities.map(encodeCapability))
   const parameters =
     capabilities.length === 0
       ? new Uint8Array(0)
-      : concat([Uint8Array.of(capabilitiesParameter, capabilities.length), capabilities])
-  return concat([
+      : concatBytes([Uint8Array.of(capabilitiesParameter, capabilities.length), capabilities])
+  return concatBytes([
     Uint8Array.of(open.version),
-    u16(open.myAs),
-    u16(open.holdSeconds),
+    encodeUint16(open.myAs),
+    encodeUint16(open.holdSeconds),
     ipToBytes(open.identifier),
     Uint8Array.of(parameters.length),
     parameters,
@@ -99,10 +99,17 @@ const capabilitiesParameter = 2
 /** Decodes an OPEN and checks its syntax and version. `acceptOpen` checks the values. */
 export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
   if (body.length < 10) return err(badLength(body.length + 19))
-  const view = viewOf(body)
+  const view = toDataView(body)
   const version = view.getUint8(0)
   if (version !== 4) {
-    return err(protocolError(errorCode.open, openSubcode.unsupportedVersion, `BGP version ${version}, want 4`, u16(4)))
+    return err(
+      createProtocolError(
+        errorCode.open,
+        openSubcode.unsupportedVersion,
+        `BGP version ${version}, want 4`,
+        encodeUint16(4),
+      ),
+    )
   }
   const identifier = ipFromBytes(body.subarray(5, 9))
   if (identifier === undefined) return err(badLength(body.length + 19))
@@ -119,13 +126,18 @@ export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
 }
 
 const badLength = (length: number): ProtocolError =>
-  protocolError(errorCode.header, headerSubcode.badLength, `OPEN has the invalid length ${length}`, u16(length))
+  createProtocolError(
+    errorCode.header,
+    headerSubcode.badLength,
+    `OPEN has the invalid length ${length}`,
+    encodeUint16(length),
+  )
 
 /** Decodes optional parameters in the standard (RFC 4271 §4.2) or extended format (RFC 9072). */
 function decodeParameters(body: Uint8Array): Result<readonly Capability[], ProtocolError> {
   const extended = body[9] === 255 && body[10] === 255 && body.length >= 13
   const start = extended ? 13 : 10
-  const declared = extended ? viewOf(body).getUint16(11) : (body[9] ?? 0)
+  const declared = extended ? toDataView(body).getUint16(11) : (body[9] ?? 0)
   const parameters = body.subarray(start)
   if (declared !== parameters.length) {
     return malformed(`optional parameters length is ${declared}, but ${parameters.length} octets follow`)
@@ -136,12 +148,12 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
   while (at < parameters.length) {
     if (parameters.length - at < header) return malformed("optional parameter without a length")
     const type = parameters[at] ?? 0
-    const length = extended ? viewOf(parameters).getUint16(at + 1) : (parameters[at + 1] ?? 0)
+    const length = extended ? toDataView(parameters).getUint16(at + 1) : (parameters[at + 1] ?? 0)
     const value = parameters.subarray(at + header, at + header + length)
     if (value.length < length) return malformed(`optional parameter ${type} runs past the end`)
     if (type !== capabilitiesParameter) {
       const reason = `unknown optional parameter ${type}`
-      return err(protocolError(errorCode.open, openSubcode.unsupportedParameter, reason))
+      return err(createProtocolError(errorCode.open, openSubcode.unsupportedParameter, reason))
     }
     const problem = decodeCapabilities(value, capabilities)
     if (problem !== undefined) return malformed(problem)
@@ -151,7 +163,8 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
 }
 
 /** Builds the error for a recognized but malformed parameter, which has subcode 0 (RFC 4271 §6.2). */
-const malformed = (reason: string): { ok: false; error: ProtocolError } => err(protocolError(errorCode.open, 0, reason))
+const malformed = (reason: string): { ok: false; error: ProtocolError } =>
+  err(createProtocolError(errorCode.open, 0, reason))
 
 function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | undefined {
   let at = 0

@@ -1,11 +1,17 @@
 import type { Family } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
-import { type AttributeContext, encodeAttributes, OPTIONAL, type PathAttributes, withHeader } from "./attributes.ts"
+import {
+  type AttributeContext,
+  encodeAttributes,
+  OPTIONAL,
+  type PathAttributes,
+  withAttributeHeader,
+} from "./attributes.ts"
 import { messageType } from "./iana.ts"
-import { type MpNextHop, mpReachHead, mpUnreachHead } from "./mp-nlri.ts"
-import { nlriBytes, nlriLength, writeNlri } from "./nlri.ts"
-import { headerLength, maximumLength, writeHeader } from "./packet.ts"
-import { concat, viewOf } from "./writer.ts"
+import { type MpNextHop, encodeMpReachHeader, encodeMpUnreachHeader } from "./mp-nlri.ts"
+import { encodeNlri, getNlriLength, writeNlri } from "./nlri.ts"
+import { headerLength, maxMessageLength, writeHeader } from "./packet.ts"
+import { concatBytes, toDataView } from "./writer.ts"
 
 /** Prefixes of one family that share their attributes. */
 export interface AttributeGroup {
@@ -26,7 +32,7 @@ export interface PackedUpdate {
 export function* packUpdates(
   groups: Iterable<AttributeGroup>,
   context: AttributeContext,
-  limit = maximumLength,
+  limit = maxMessageLength,
 ): Generator<PackedUpdate> {
   for (const { attributes, mp, prefixes: all } of groups) {
     const common = encodeAttributes(attributes, context)
@@ -35,7 +41,7 @@ export function* packUpdates(
       for (const { prefixes, size } of chunks(all, limit - start)) {
         const bytes = new Uint8Array(start + size)
         writeHeader(bytes, messageType.update)
-        viewOf(bytes).setUint16(headerLength + 2, common.length)
+        toDataView(bytes).setUint16(headerLength + 2, common.length)
         bytes.set(common, headerLength + 4)
         let at = start
         for (const prefix of prefixes) at = writeNlri(prefix, bytes, at)
@@ -43,30 +49,30 @@ export function* packUpdates(
       }
       continue
     }
-    const head = mpReachHead(mp.family, mp)
+    const head = encodeMpReachHeader(mp.family, mp)
     const availableOctets = limit - headerLength - 4 - common.length - attributeHeader - head.length
     for (const { prefixes } of chunks(all, availableOctets)) {
-      const reach = withHeader(OPTIONAL, mpReachCode, concat([head, nlriBytes(prefixes)]))
+      const reach = withAttributeHeader(OPTIONAL, mpReachCode, concatBytes([head, encodeNlri(prefixes)]))
       yield { bytes: updateOf([reach, common]), prefixes }
     }
   }
 }
 
 /** Packs withdrawals: IPv4 prefixes into the Withdrawn Routes field, IPv6 ones into MP_UNREACH_NLRI. */
-export function* packWithdrawals(withdrawn: readonly Prefix[], limit = maximumLength): Generator<PackedUpdate> {
+export function* packWithdrawals(withdrawn: readonly Prefix[], limit = maxMessageLength): Generator<PackedUpdate> {
   const ipv4 = withdrawn.filter(({ family }) => family === "ipv4")
   for (const { prefixes, size } of chunks(ipv4, limit - headerLength - 4)) {
     const bytes = new Uint8Array(headerLength + 4 + size)
     writeHeader(bytes, messageType.update)
-    viewOf(bytes).setUint16(headerLength, size)
+    toDataView(bytes).setUint16(headerLength, size)
     let at = headerLength + 2
     for (const prefix of prefixes) at = writeNlri(prefix, bytes, at)
     yield { bytes, prefixes }
   }
   const ipv6 = withdrawn.filter(({ family }) => family === "ipv6")
-  const head = mpUnreachHead("ipv6")
+  const head = encodeMpUnreachHeader("ipv6")
   for (const { prefixes } of chunks(ipv6, limit - headerLength - 4 - attributeHeader - head.length)) {
-    const unreach = withHeader(OPTIONAL, mpUnreachCode, concat([head, nlriBytes(prefixes)]))
+    const unreach = withAttributeHeader(OPTIONAL, mpUnreachCode, concatBytes([head, encodeNlri(prefixes)]))
     yield { bytes: updateOf([unreach]), prefixes }
   }
 }
@@ -78,16 +84,17 @@ const attributeHeader = 4
 
 /** Builds an UPDATE that has only attributes. The first one carries all routes (RFC 7606 §5.1). */
 function updateOf(attributes: readonly Uint8Array[]): Uint8Array {
-  const all = concat(attributes)
+  const all = concatBytes(attributes)
   const bytes = new Uint8Array(headerLength + 4 + all.length)
   writeHeader(bytes, messageType.update)
-  viewOf(bytes).setUint16(headerLength + 2, all.length)
+  toDataView(bytes).setUint16(headerLength + 2, all.length)
   bytes.set(all, headerLength + 4)
   return bytes
 }
 
 /** Returns the maximum size of attributes that leaves space for one prefix of any family with two next hops. */
-export const attributesLimit = (limit = maximumLength): number => limit - headerLength - 4 - attributeHeader - 37 - 17
+export const getMaxAttributesLength = (limit = maxMessageLength): number =>
+  limit - headerLength - 4 - attributeHeader - 37 - 17
 
 function* chunks(
   prefixes: readonly Prefix[],
@@ -99,7 +106,7 @@ function* chunks(
     let to = from
     for (; to < prefixes.length; to++) {
       const prefix = prefixes[to]
-      const length = prefix === undefined ? 0 : nlriLength(prefix)
+      const length = prefix === undefined ? 0 : getNlriLength(prefix)
       if (size + length > availableOctets && to > from) break
       size += length
     }

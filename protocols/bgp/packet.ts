@@ -1,10 +1,10 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type AttributeContext } from "./attributes.ts"
 import { errorCode, headerSubcode, messageType } from "./iana.ts"
-import { type ProtocolError, protocolError, type Notification } from "./notification.ts"
+import { type ProtocolError, createProtocolError, type Notification } from "./notification.ts"
 import { decodeOpenBody, encodeOpenBody, type Open } from "./open.ts"
 import { decodeUpdateBody, encodeUpdateBody, type ReceivedUpdate, type Update } from "./update.ts"
-import { concat, u16, viewOf } from "./writer.ts"
+import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /*
  *  0                                                          16      18     19
@@ -32,9 +32,9 @@ export type ReceivedMessage = Open | ReceivedUpdate | Notification | Keepalive |
 
 export const headerLength = 19
 /** The maximum message length in octets (RFC 4271 §4.1). */
-export const maximumLength = 4096
+export const maxMessageLength = 4096
 /** The maximum length with extended messages (RFC 8654 §3). It does not apply to OPEN and KEEPALIVE. */
-export const extendedLength = 65_535
+export const maxExtendedMessageLength = 65_535
 
 /** Encodes a message with its header (RFC 4271 §4). */
 export function encode(message: Message, context: AttributeContext): Uint8Array {
@@ -46,9 +46,9 @@ export function encode(message: Message, context: AttributeContext): Uint8Array 
     case "notification":
       return withHeader(
         messageType.notification,
-        concat([
+        concatBytes([
           Uint8Array.of(message.code, message.subcode),
-          message.data.subarray(0, maximumLength - headerLength - 2),
+          message.data.subarray(0, maxMessageLength - headerLength - 2),
         ]),
       )
     case "keepalive":
@@ -56,7 +56,7 @@ export function encode(message: Message, context: AttributeContext): Uint8Array 
     case "route-refresh":
       return withHeader(
         messageType.routeRefresh,
-        concat([u16(message.afi), Uint8Array.of(message.subtype, message.safi)]),
+        concatBytes([encodeUint16(message.afi), Uint8Array.of(message.subtype, message.safi)]),
       )
   }
 }
@@ -71,7 +71,7 @@ function withHeader(type: number, body: Uint8Array): Uint8Array {
 /** Writes the header of a message whose length is that of the buffer. */
 export function writeHeader(message: Uint8Array, type: number): void {
   message.fill(0xff, 0, 16)
-  const view = viewOf(message)
+  const view = toDataView(message)
   view.setUint16(16, message.length)
   view.setUint8(18, type)
 }
@@ -82,7 +82,7 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
   if (!header.ok) return header
   if (header.value !== bytes.length) return badLength(bytes.length)
   const body = bytes.subarray(headerLength)
-  const type = viewOf(bytes).getUint8(18)
+  const type = toDataView(bytes).getUint8(18)
   switch (type) {
     case messageType.open:
       return decodeOpenBody(body)
@@ -97,17 +97,27 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
       // An invalid length has its own error code, and the NOTIFICATION includes the message (RFC 7313 §5).
       if (body.length !== 4)
         return err(
-          protocolError(
+          createProtocolError(
             errorCode.routeRefresh,
             1,
             `ROUTE-REFRESH has the invalid length ${bytes.length}`,
             bytes.slice(),
           ),
         )
-      return ok({ kind: "route-refresh", afi: viewOf(body).getUint16(0), subtype: body[2] ?? 0, safi: body[3] ?? 0 })
+      return ok({
+        kind: "route-refresh",
+        afi: toDataView(body).getUint16(0),
+        subtype: body[2] ?? 0,
+        safi: body[3] ?? 0,
+      })
     default:
       return err(
-        protocolError(errorCode.header, headerSubcode.badType, `unknown message type ${type}`, Uint8Array.of(type)),
+        createProtocolError(
+          errorCode.header,
+          headerSubcode.badType,
+          `unknown message type ${type}`,
+          Uint8Array.of(type),
+        ),
       )
   }
 }
@@ -120,13 +130,21 @@ export function checkHeader(bytes: Uint8Array): Result<number, ProtocolError> {
   if (bytes.length < headerLength) return badLength(bytes.length)
   for (let i = 0; i < 16; i++) {
     if (bytes[i] !== 0xff)
-      return err(protocolError(errorCode.header, headerSubcode.notSynchronized, "marker is not all ones"))
+      return err(createProtocolError(errorCode.header, headerSubcode.notSynchronized, "marker is not all ones"))
   }
-  const length = viewOf(bytes).getUint16(16)
+  const length = toDataView(bytes).getUint16(16)
   const type = bytes[18]
-  const limit = type === messageType.open || type === messageType.keepalive ? maximumLength : extendedLength
+  const limit =
+    type === messageType.open || type === messageType.keepalive ? maxMessageLength : maxExtendedMessageLength
   return length < headerLength || length > limit ? badLength(length) : ok(length)
 }
 
 const badLength = (length: number): { ok: false; error: ProtocolError } =>
-  err(protocolError(errorCode.header, headerSubcode.badLength, `invalid message length ${length}`, u16(length)))
+  err(
+    createProtocolError(
+      errorCode.header,
+      headerSubcode.badLength,
+      `invalid message length ${length}`,
+      encodeUint16(length),
+    ),
+  )

@@ -1,4 +1,4 @@
-import { type Family, familyOf, type Ip } from "../ip.ts"
+import { type Family, getIpFamily, type Ip } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import type { AsPath } from "./as-path.ts"
 import type { Origin, PathAttributes } from "./attributes.ts"
@@ -15,7 +15,7 @@ export interface ImportPolicy {
 }
 
 /** One route of a peer that passed the policy. */
-export interface InRoute {
+export interface ReceivedRoute {
   readonly prefix: Prefix
   readonly nextHop: Ip
   /** The link-local next hop, if the peer sent one (RFC 2545 §3). */
@@ -29,14 +29,14 @@ export interface InRoute {
 }
 
 /** The reasons for rejecting a route, in the order of the checks. */
-export const rejections = ["malformed", "filtered", "martian", "family", "loop", "next-hop", "maximum"] as const
+export const importRejections = ["malformed", "filtered", "martian", "family", "loop", "next-hop", "maximum"] as const
 /** The reason why a received route was not imported. */
-export type Rejection = (typeof rejections)[number]
+export type Rejection = (typeof importRejections)[number]
 export type RejectionCounts = Record<Rejection, number>
 
 /** The Adj-RIB-In of a session after import policy (RFC 4271 §3.2). Mutated in place. */
 export interface RibIn {
-  readonly routes: Map<string, InRoute>
+  readonly routes: Map<string, ReceivedRoute>
   /** Counts of rejected routes, possibly including earlier sessions. */
   readonly rejected: RejectionCounts
   /** Routes were dropped at the limit, so the table may be incomplete. */
@@ -130,7 +130,7 @@ function checkRoute(
   { asPath = [], origin = "incomplete", multiExitDisc = 0, localPref }: PathAttributes,
   { accept }: ImportPolicy,
   { myASN, peerASN, local, families, extendedNextHop }: ImportContext,
-): InRoute | Rejection {
+): ReceivedRoute | Rejection {
   // A peer without a global address sends `::` and its link-local address.
   const nextHop = globalNextHop === "::" ? linkLocal : globalNextHop
   if (!accept.some((range) => isInPrefixRange(range, prefix))) return "filtered"
@@ -139,7 +139,7 @@ function checkRoute(
   // AS loop detection (RFC 4271 §9.1.2).
   if (asPath.some(({ asns }) => asns.includes(myASN))) return "loop"
   if (nextHop === undefined || nextHop === local || isMartianNextHop(nextHop)) return "next-hop"
-  const crossed = familyOf(nextHop) !== prefix.family
+  const crossed = getIpFamily(nextHop) !== prefix.family
   if (crossed && !(extendedNextHop && prefix.family === "ipv4")) return "next-hop"
   return {
     prefix,

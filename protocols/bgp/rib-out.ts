@@ -1,14 +1,14 @@
-import { type Family, familyOf } from "../ip.ts"
+import { type Family, getIpFamily } from "../ip.ts"
 import { type Prefix, parsePrefix } from "../prefix.ts"
 import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
 import { type Communities, parseCommunities } from "./communities.ts"
 import type { MpNextHop } from "./mp-nlri.ts"
-import { canonicalIpv4Prefix } from "./nlri.ts"
+import { parseCanonicalIpv4Prefix } from "./nlri.ts"
 import { diffGroups } from "./rib-change.ts"
-import { attributesLimit, packUpdates, packWithdrawals, type AttributeGroup } from "./pack.ts"
+import { getMaxAttributesLength, packUpdates, packWithdrawals, type AttributeGroup } from "./pack.ts"
 
 /** Routes to advertise with the same attributes. Prefixes are canonical CIDRs; communities are as in `parseCommunities`. */
-export interface OutGroup extends OutAttributes {
+export interface RibOutGroup extends OutAttributes {
   readonly prefixes: readonly string[]
 }
 
@@ -52,7 +52,7 @@ export interface RibDiff {
 
 /** Groups that were advertised completely, with no refused or duplicate prefix. */
 export interface RibBaseline {
-  readonly groups: readonly OutGroup[]
+  readonly groups: readonly RibOutGroup[]
   readonly wanted: number
 }
 
@@ -71,7 +71,7 @@ export interface RefusedRoute {
 }
 
 /** An encoded UPDATE and its effect on the Adj-RIB-Out. */
-export interface OutUpdate {
+export interface RibOutUpdate {
   readonly bytes: Uint8Array
   /** The key of the attributes. Absent if the UPDATE withdraws the prefixes. */
   readonly key?: string
@@ -83,7 +83,7 @@ export interface OutUpdate {
  * are examined.
  */
 export function diffRibOut(
-  groups: readonly OutGroup[],
+  groups: readonly RibOutGroup[],
   sent: SentRoutes,
   context: RouteContext,
   whole?: RibBaseline,
@@ -94,7 +94,7 @@ export function diffRibOut(
 
 function differenceFrom(
   { groups: before, wanted }: RibBaseline,
-  groups: readonly OutGroup[],
+  groups: readonly RibOutGroup[],
   sent: SentRoutes,
   context: RouteContext,
 ): RibDiff | undefined {
@@ -121,7 +121,7 @@ function differenceFrom(
   return { ...rest, wanted: total, ...(whole === undefined ? {} : { whole: { groups, wanted: total } }) }
 }
 
-function differenceOfAll(groups: readonly OutGroup[], sent: SentRoutes, context: RouteContext): RibDiff {
+function differenceOfAll(groups: readonly RibOutGroup[], sent: SentRoutes, context: RouteContext): RibDiff {
   const wanted = wantedIn(groups)
   const byKeyed = new Map<Keyed, Map<Family, Group | Omission>>()
   /** Prefixes that are not advertised. */
@@ -187,7 +187,7 @@ function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<
  * Lazily builds the UPDATEs for a diff. Announcements come first, so an address that moves into an aggregate stays
  * reachable. A changed route is withdrawn implicitly (RFC 4271 §3.1).
  */
-export function* buildUpdates(diff: RibDiff, context: RouteContext): Generator<OutUpdate> {
+export function* buildUpdates(diff: RibDiff, context: RouteContext): Generator<RibOutUpdate> {
   for (const group of diff.announce) {
     for (const packed of packUpdates([group], context, context.limit)) yield { ...packed, key: group.key }
   }
@@ -206,7 +206,7 @@ interface Wanted {
   each(use: (prefix: string, keyed: Keyed) => void): void
 }
 
-function wantedIn(groups: readonly OutGroup[]): Wanted {
+function wantedIn(groups: readonly RibOutGroup[]): Wanted {
   const [group, ...others] = groups
   if (group !== undefined && others.length === 0 && isAscending(group.prefixes)) return wantedAlike(group)
   const byPrefix = keyByPrefix(groups)
@@ -218,7 +218,7 @@ function wantedIn(groups: readonly OutGroup[]): Wanted {
 }
 
 /** A fast path for one sorted group, which needs no index. */
-function wantedAlike({ prefixes, ...attributes }: OutGroup): Wanted {
+function wantedAlike({ prefixes, ...attributes }: RibOutGroup): Wanted {
   const group = keyed(attributes, new Map())
   let all: ReadonlySet<string> | undefined
   return {
@@ -231,13 +231,14 @@ function wantedAlike({ prefixes, ...attributes }: OutGroup): Wanted {
 const isAscending = (prefixes: readonly string[]): boolean =>
   prefixes.every((prefix, i) => i === 0 || (prefixes[i - 1] ?? "") < prefix)
 
-const countOf = (groups: readonly OutGroup[]): number => groups.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
+const countOf = (groups: readonly RibOutGroup[]): number =>
+  groups.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
 
 /**
  * Indexes attributes by prefix. A prefix in several groups gets all their communities, and other attributes from the
  * first.
  */
-export function keyByPrefix(groups: readonly OutGroup[]): ReadonlyMap<string, Keyed> {
+export function keyByPrefix(groups: readonly RibOutGroup[]): ReadonlyMap<string, Keyed> {
   const byPrefix = new Map<string, Keyed>()
   const byKey = new Map<string, Keyed>()
   for (const { prefixes, ...attributes } of groups) {
@@ -273,10 +274,10 @@ function groupFor(route: Keyed, family: Family, context: RouteContext): Group | 
   if (hop.kind === "unreachable") return { reasons: hop.reasons }
   const communities = parseCommunities(route.communities)
   if (!communities.ok) return { reasons: communities.error }
-  const classic = family === "ipv4" && familyOf(hop.nextHop) === "ipv4"
+  const classic = family === "ipv4" && getIpFamily(hop.nextHop) === "ipv4"
   const common = attributesOf(route, communities.value, context)
   const attributes: PathAttributes = classic ? { ...common, nextHop: hop.nextHop } : common
-  if (encodeAttributes(attributes, context).length > attributesLimit(context.limit)) {
+  if (encodeAttributes(attributes, context).length > getMaxAttributesLength(context.limit)) {
     return { reasons: `${route.communities.length} communities do not fit into one UPDATE` }
   }
   const { nextHop, linkLocal } = hop
@@ -310,7 +311,7 @@ function attributesOf(
 const prependLimit = 254
 
 function prefixFrom(text: string): Prefix | undefined {
-  const quick = canonicalIpv4Prefix(text)
+  const quick = parseCanonicalIpv4Prefix(text)
   if (quick !== undefined) return quick
   const prefix = parsePrefix(text)
   return prefix?.text === text ? prefix : undefined

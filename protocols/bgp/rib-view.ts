@@ -1,18 +1,18 @@
-import { keyByPrefix, type OutGroup, type SentRoutes } from "./rib-out.ts"
+import { keyByPrefix, type RibOutGroup, type SentRoutes } from "./rib-out.ts"
 
 /** Routes with the same attributes, split into those sent to a peer and those pending. */
-export interface RibGroup extends Omit<OutGroup, "prefixes"> {
+export interface RibGroup extends Omit<RibOutGroup, "prefixes"> {
   readonly sent: readonly string[]
   readonly waiting: readonly string[]
 }
 
 /** Groups a peer's routes for display, without the prefixes for which `skipped` returns true. */
-export function ribView(
-  groups: readonly OutGroup[],
+export function buildRibView(
+  groups: readonly RibOutGroup[],
   sent: SentRoutes,
   skipped: (prefix: string) => boolean,
 ): readonly RibGroup[] {
-  const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<OutGroup, "prefixes">>()
+  const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<RibOutGroup, "prefixes">>()
   for (const [prefix, { key, ...attributes }] of keyByPrefix(groups)) {
     if (skipped(prefix)) continue
     let group = byKey.get(key)

@@ -1,10 +1,10 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Family, familyOf, type Ip } from "../ip.ts"
-import { familyFrom } from "./family.ts"
+import { type Family, getIpFamily, type Ip } from "../ip.ts"
+import { toFamily } from "./family.ts"
 import { ceaseSubcode, errorCode, fsmSubcode, refreshSubtype } from "./iana.ts"
 import { acceptOpen, type NegotiatedParameters, type ExpectedASN } from "./negotiation.ts"
-import { type ProtocolError, hardReset, type Notification, notification } from "./notification.ts"
-import { type CapabilityOffer, type Open, buildOpen, plainOffer } from "./open.ts"
+import { type ProtocolError, toHardReset, type Notification, createNotification } from "./notification.ts"
+import { type CapabilityOffer, type Open, buildOpen, defaultCapabilityOffer } from "./open.ts"
 import type { Message, RouteRefresh } from "./packet.ts"
 import type { ReceivedUpdate } from "./update.ts"
 import type { SessionDownReason } from "./down-reason.ts"
@@ -89,7 +89,7 @@ export type Event =
 
 /** Returns the capabilities for our OPEN on this connection. */
 function offerOf({ config, known }: Session): CapabilityOffer {
-  const { gracefulRestart, ...offer } = config.offer ?? plainOffer
+  const { gracefulRestart, ...offer } = config.offer ?? defaultCapabilityOffer
   if (gracefulRestart === undefined) return offer
   return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !known } }
 }
@@ -118,10 +118,10 @@ type Table = { readonly [S in State]: { readonly [K in Event["kind"]]: Cell<K> }
 /** Timeout for the peer's OPEN. RFC 4271 suggests four minutes. */
 export const openWaitMs = 10_000
 /** The reconnect backoff is reset after a session has been established this long. */
-export const stableMs = 10_000
+export const stableSessionMs = 10_000
 
 /** Creates a session in the Idle state. It stays there until a `start` event. */
-export const newSession = (config: SessionConfig): Session => ({
+export const createSession = (config: SessionConfig): Session => ({
   config,
   state: "idle",
   started: false,
@@ -147,7 +147,7 @@ const unexpectedSubcodes: { readonly [S in State]?: number } = {
 const unexpected = (session: Session, event: Event, random: number): Step =>
   notifyAndClose(
     session,
-    notification(errorCode.fsm, unexpectedSubcodes[session.state] ?? 0),
+    createNotification(errorCode.fsm, unexpectedSubcodes[session.state] ?? 0),
     `${event.kind.toUpperCase()} from the peer in state ${session.state}`,
     random,
   )
@@ -160,7 +160,7 @@ const onOpenTimeout =
   (missing: string): Cell<"hold-timer"> =>
   (session, _event, random) => {
     const reasons = `${missing} (possible cause: TTL security on one side only)`
-    return notifyAndClose(session, notification(errorCode.holdTimer, 0), reasons, random)
+    return notifyAndClose(session, createNotification(errorCode.holdTimer, 0), reasons, random)
   }
 
 const connected = {
@@ -170,7 +170,7 @@ const connected = {
   "hold-timer": (session, _event, random) =>
     notifyAndClose(
       session,
-      notification(errorCode.holdTimer, 0),
+      createNotification(errorCode.holdTimer, 0),
       "no message from the peer within the hold time",
       random,
     ),
@@ -180,10 +180,10 @@ const connected = {
   notification: (session, event, random) =>
     closeAndRetry(session, "idle", { kind: "notification-received", notification: event.notification }, random),
   "protocol-error": (session, { error }, random) =>
-    notifyAndClose(session, notification(error.code, error.subcode, error.data), error.reasons, random),
+    notifyAndClose(session, createNotification(error.code, error.subcode, error.data), error.reasons, random),
   stop: (session, { notification }) => {
     if (notification === undefined) return stopWith(session, undefined, [])
-    const message = needsHardReset(session, notification) ? hardReset(notification) : notification
+    const message = needsHardReset(session, notification) ? toHardReset(notification) : notification
     return stopWith(session, notification, [{ kind: "send", message }])
   },
 } satisfies Partial<Table["established"]>
@@ -242,7 +242,7 @@ const table: Table = {
       })
       if (!verdict.ok) {
         const { code, subcode, data, reasons } = verdict.error
-        return notifyAndClose(session, notification(code, subcode, data), reasons, random)
+        return notifyAndClose(session, createNotification(code, subcode, data), reasons, random)
       }
       const next: Session = { ...session, state: "open-confirm", negotiated: verdict.value }
       return [next, [sendKeepalive, ...restartTimers(next, random), changed(session, next)]]
@@ -275,7 +275,7 @@ const table: Table = {
     // Ignore a request without the capability or for a family that was not negotiated (RFC 2918 §4). BoRR and EoRR markers are
     // ignored too (RFC 7313 §4.2).
     "route-refresh": (session, { refresh }) => {
-      const family = familyFrom(refresh)
+      const family = toFamily(refresh)
       const { routeRefresh = "no", families = [] } = session.negotiated ?? {}
       if (refresh.subtype !== refreshSubtype.request || routeRefresh === "no") return [session, []]
       return [session, family !== undefined && families.includes(family) ? [{ kind: "refresh", family }] : []]
@@ -283,7 +283,7 @@ const table: Table = {
   },
 }
 
-const stableTimer: Effect = { kind: "set-timer", timer: "stable", afterMs: stableMs }
+const stableTimer: Effect = { kind: "set-timer", timer: "stable", afterMs: stableSessionMs }
 const sendKeepalive: Effect = { kind: "send", message: { kind: "keepalive" } }
 
 const changed = (from: Session, to: Session, reason?: SessionDownReason): Effect =>
@@ -314,7 +314,7 @@ function onTcpOpened(
   random: number,
 ): Step {
   const { myASN, holdSeconds, routerId, fallbackId } = session.config
-  const identifier = routerId ?? standIn ?? (familyOf(local) === "ipv4" ? local : fallbackId)
+  const identifier = routerId ?? standIn ?? (getIpFamily(local) === "ipv4" ? local : fallbackId)
   if (identifier === undefined) {
     const error = "there is no IPv4 address for the BGP identifier, and no router id is configured"
     return closeAndRetry(session, "active", { kind: "connect-failed", error }, random)
@@ -336,11 +336,11 @@ function onKeepaliveTimer(session: Session, _event: Event, random: number): Step
 }
 
 /** Returns the KEEPALIVE interval before jitter, or 0 if none are sent. */
-export const keepaliveSecondsOf = ({ config, negotiated }: Session): number =>
+export const getKeepaliveSeconds = ({ config, negotiated }: Session): number =>
   Math.min(config.keepaliveSeconds ?? Number.POSITIVE_INFINITY, (negotiated?.holdSeconds ?? 0) / 3)
 
 function restartKeepalive(session: Session, random: number): readonly Effect[] {
-  const seconds = keepaliveSecondsOf(session)
+  const seconds = getKeepaliveSeconds(session)
   if (seconds === 0) return []
   return [{ kind: "set-timer", timer: "keepalive", afterMs: jittered(seconds * 1000, random) }]
 }

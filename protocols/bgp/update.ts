@@ -4,9 +4,9 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
 import { type AttributeError, decodeAttributes } from "./decode-attributes.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
-import { decodeNlri, nlriBytes } from "./nlri.ts"
-import { type ProtocolError, protocolError } from "./notification.ts"
-import { concat, u16, viewOf } from "./writer.ts"
+import { decodeNlri, encodeNlri } from "./nlri.ts"
+import { type ProtocolError, createProtocolError } from "./notification.ts"
+import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /**
  * An UPDATE message (RFC 4271 §4.3). `withdrawn` and `nlri` are IPv4 unicast. Routes of other families are in the attributes
@@ -25,7 +25,7 @@ export interface ReceivedUpdate extends Update {
 }
 
 /** Builds the End-of-RIB marker: an empty UPDATE for IPv4 unicast, otherwise an empty MP_UNREACH_NLRI (RFC 4724 §2). */
-export const endOfRib = (family: Family): Update => ({
+export const buildEndOfRib = (family: Family): Update => ({
   kind: "update",
   withdrawn: [],
   attributes: family === "ipv4" ? {} : { mpUnreach: { family, withdrawn: [] } },
@@ -33,7 +33,7 @@ export const endOfRib = (family: Family): Update => ({
 })
 
 /** Returns the announced and withdrawn prefixes of all families. */
-export function routesIn({ withdrawn, attributes: { mpReach, mpUnreach }, nlri }: Update): {
+export function extractRoutes({ withdrawn, attributes: { mpReach, mpUnreach }, nlri }: Update): {
   readonly announced: readonly Prefix[]
   readonly withdrawn: readonly Prefix[]
 } {
@@ -45,9 +45,15 @@ export function routesIn({ withdrawn, attributes: { mpReach, mpUnreach }, nlri }
 
 /** Encodes an UPDATE without the header. The caller must respect the message size limit, as `packUpdates` does. */
 export function encodeUpdateBody(update: Update, context: AttributeContext): Uint8Array {
-  const withdrawn = nlriBytes(update.withdrawn)
+  const withdrawn = encodeNlri(update.withdrawn)
   const attributes = encodeAttributes(update.attributes, context)
-  return concat([u16(withdrawn.length), withdrawn, u16(attributes.length), attributes, nlriBytes(update.nlri)])
+  return concatBytes([
+    encodeUint16(withdrawn.length),
+    withdrawn,
+    encodeUint16(attributes.length),
+    attributes,
+    encodeNlri(update.nlri),
+  ])
 }
 
 /** Decodes an UPDATE (RFC 4271 §4.3, §6.3) with the revised error handling of RFC 7606. */
@@ -56,7 +62,7 @@ export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): R
   if (fields === undefined) {
     // Without these lengths the NLRI cannot be located, so the session must be reset (RFC 7606 §3 (b), §5.3).
     return err(
-      protocolError(errorCode.update, updateSubcode.malformedAttributeList, "field lengths run past the message"),
+      createProtocolError(errorCode.update, updateSubcode.malformedAttributeList, "field lengths run past the message"),
     )
   }
   const withdrawn = decodeNlri(fields.withdrawn, "ipv4")
@@ -69,7 +75,7 @@ export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): R
   const update: Update = { kind: "update", withdrawn: withdrawn.value, attributes, nlri: nlri.value }
   const errors = [...decoded.value.errors, ...missing(update, decoded.value.errors)]
   if (errors.some(({ treatment }) => treatment === "withdraw")) {
-    const routes = routesIn(update)
+    const routes = extractRoutes(update)
     const all = [...routes.withdrawn, ...routes.announced]
     return ok({ kind: "update", withdrawn: all, attributes: {}, nlri: [], errors })
   }
@@ -78,7 +84,7 @@ export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): R
 
 function splitBody(body: Uint8Array): { withdrawn: Uint8Array; attributes: Uint8Array; nlri: Uint8Array } | undefined {
   if (body.length < 4) return undefined
-  const view = viewOf(body)
+  const view = toDataView(body)
   const withdrawnEnd = 2 + view.getUint16(0)
   if (withdrawnEnd + 2 > body.length) return undefined
   const attributesEnd = withdrawnEnd + 2 + view.getUint16(withdrawnEnd)

@@ -1,7 +1,7 @@
 import type { Ip } from "../ip.ts"
 
 /** An IP-to-MAC binding from an ARP packet or a Neighbor Advertisement. */
-export interface Claim {
+export interface NeighborClaim {
   readonly ip: Ip
   /** A view into the frame. */
   readonly mac: Uint8Array

@@ -17,7 +17,7 @@ export function parseMac(text: string): Uint8Array | undefined {
 }
 
 /** Returns true if both arrays have the same length and content. */
-export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+export function areBytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
   return true

@@ -1,10 +1,10 @@
-import { type Family, parseIp, familyOf } from "../ip.ts"
+import { type Family, parseIp, getIpFamily } from "../ip.ts"
 
 /** The desired configuration of one speaker's FRR. */
 export interface FrrConfiguration {
   readonly routers: readonly FrrRouter[]
   /** All BFD profiles in the cluster, including unused ones. */
-  readonly bfdProfiles: readonly BfdProfile[]
+  readonly bfdProfiles: readonly FrrBfdProfile[]
 }
 
 /** A BGP router in FRR. There is one for each AS number, router ID and VRF. */
@@ -12,11 +12,11 @@ export interface FrrRouter {
   readonly asn: number
   readonly id?: string
   readonly vrf?: string
-  readonly neighbours: readonly Neighbour[]
+  readonly neighbours: readonly FrrNeighborConfig[]
 }
 
 /** A BGP neighbor in FRR, with the routes that are advertised to it. */
-export interface Neighbour {
+export interface FrrNeighborConfig {
   /** The neighbor's address or, if it is `unnumbered`, the name of its interface. */
   readonly at: string
   readonly unnumbered: boolean
@@ -59,7 +59,7 @@ export interface NeighbourRoutes {
 }
 
 /** A BFD profile. Intervals are in milliseconds; absent fields use FRR's defaults. */
-export interface BfdProfile {
+export interface FrrBfdProfile {
   readonly name: string
   readonly receiveInterval?: number
   readonly transmitInterval?: number
@@ -74,15 +74,20 @@ export interface BfdProfile {
  * Returns the neighbor's ID, which prefixes the names of its route maps and prefix lists. Users' `bgpextras` refer to
  * these.
  */
-export const neighbourId = (at: string, vrf: string | undefined): string => (vrf === undefined ? at : `${at}-${vrf}`)
+export const formatNeighbourId = (at: string, vrf: string | undefined): string =>
+  vrf === undefined ? at : `${at}-${vrf}`
 
 /** Returns the address families that are activated for a neighbor. */
-export const familiesOf = ({ at, unnumbered, bothFamilies }: Omit<Neighbour, "routes">): readonly Family[] => {
+export const listNeighbourFamilies = ({
+  at,
+  unnumbered,
+  bothFamilies,
+}: Omit<FrrNeighborConfig, "routes">): readonly Family[] => {
   const ip = parseIp(at)
-  return unnumbered || bothFamilies || ip === undefined ? ["ipv4", "ipv6"] : [familyOf(ip)]
+  return unnumbered || bothFamilies || ip === undefined ? ["ipv4", "ipv6"] : [getIpFamily(ip)]
 }
 
-export const familyOfPrefix = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
+export const getPrefixFamily = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
 
 /** Sorts by a string key in code unit order, to match MetalLB's output. */
 export const sortByKey = <T>(all: Iterable<T>, key: (one: T) => string): readonly T[] =>
@@ -93,15 +98,15 @@ export const sortByKey = <T>(all: Iterable<T>, key: (one: T) => string): readonl
 
 export const sortUnique = (texts: Iterable<string>): readonly string[] => [...new Set(texts)].sort()
 
-export const routersInOrder = ({ routers }: FrrConfiguration): readonly FrrRouter[] =>
+export const sortRouters = ({ routers }: FrrConfiguration): readonly FrrRouter[] =>
   sortByKey(routers, ({ asn, id, vrf }) => `${asn}@${id ?? "<nil>"}@${vrf ?? ""}`)
 
 /** Returns the sorted prefixes advertised to any neighbor of the router. */
-export const prefixesOf = ({ neighbours }: FrrRouter): readonly string[] =>
+export const listRouterPrefixes = ({ neighbours }: FrrRouter): readonly string[] =>
   sortUnique(neighbours.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
 
 /** Groups prefixes by an attribute value, such as a community. */
-export function prefixesBy<K>(routes: readonly NeighbourRoutes[], values: (one: NeighbourRoutes) => readonly K[]) {
+export function groupPrefixesBy<K>(routes: readonly NeighbourRoutes[], values: (one: NeighbourRoutes) => readonly K[]) {
   const by = new Map<K, string[]>()
   for (const one of routes)
     for (const value of values(one)) {
@@ -114,5 +119,5 @@ export function prefixesBy<K>(routes: readonly NeighbourRoutes[], values: (one: 
 
 export const isLargeCommunity = (community: string): boolean => community.split(":").length === 3
 /** Formats a community as in FRRConfiguration and in prefix list names. */
-export const communityName = (community: string): string =>
+export const formatCommunityName = (community: string): string =>
   isLargeCommunity(community) ? `large:${community}` : community

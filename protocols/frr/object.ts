@@ -1,20 +1,20 @@
 import {
-  type BfdProfile,
-  communityName,
+  type FrrBfdProfile,
+  formatCommunityName,
   type FrrConfiguration,
   sortByKey,
-  type Neighbour,
+  type FrrNeighborConfig,
   type NeighbourRoutes,
-  prefixesBy,
-  prefixesOf,
-  routersInOrder,
+  groupPrefixesBy,
+  listRouterPrefixes,
+  sortRouters,
   sortUnique,
 } from "./configuration.ts"
 
 /** The `spec` of an FRRConfiguration (`frrk8s.metallb.io/v1beta1`). Absent fields use the defaults of frr-k8s. */
 export interface FrrConfigurationSpec {
   readonly nodeSelector: { readonly matchLabels: Readonly<Record<string, string>> }
-  readonly bgp: { readonly routers?: readonly RouterSpec[]; readonly bfdProfiles?: readonly BfdProfile[] }
+  readonly bgp: { readonly routers?: readonly RouterSpec[]; readonly bfdProfiles?: readonly FrrBfdProfile[] }
 }
 
 interface RouterSpec {
@@ -53,9 +53,9 @@ interface NeighbourSpec {
  * Builds the same spec as MetalLB's speaker. It must match exactly, because frr-k8s rejects FRRConfigurations that
  * describe one neighbor differently.
  */
-export function frrConfigurationSpec(configuration: FrrConfiguration, nodeName: string): FrrConfigurationSpec {
-  const routers = routersInOrder(configuration).map((router): RouterSpec => {
-    const prefixes = prefixesOf(router)
+export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName: string): FrrConfigurationSpec {
+  const routers = sortRouters(configuration).map((router): RouterSpec => {
+    const prefixes = listRouterPrefixes(router)
     return {
       asn: router.asn,
       ...(router.id !== undefined && { id: router.id }),
@@ -65,7 +65,7 @@ export function frrConfigurationSpec(configuration: FrrConfiguration, nodeName: 
     }
   })
   const profiles = sortByKey(configuration.bfdProfiles, ({ name }) => name).map(
-    (profile): BfdProfile => ({ echoMode: false, passiveMode: false, ...profile }),
+    (profile): FrrBfdProfile => ({ echoMode: false, passiveMode: false, ...profile }),
   )
   return {
     nodeSelector: { matchLabels: { "kubernetes.io/hostname": nodeName } },
@@ -75,10 +75,10 @@ export function frrConfigurationSpec(configuration: FrrConfiguration, nodeName: 
 
 const keyWithin =
   (router: { readonly asn: number; readonly vrf?: string }) =>
-  ({ asn, at, sourceAddress }: Neighbour): string =>
+  ({ asn, at, sourceAddress }: FrrNeighborConfig): string =>
     `${asn}@${at}-${router.asn}@${sourceAddress ?? "<nil>"}${router.vrf === undefined ? "" : `/${router.vrf}`}`
 
-function neighbourSpec(neighbour: Neighbour): NeighbourSpec {
+function neighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
   const { at, unnumbered, asn, port, password, passwordSecret, timers, connectSeconds, bfdProfile, routes } = neighbour
   return {
     ...(unnumbered ? { interface: at } : { address: at }),
@@ -98,8 +98,8 @@ function neighbourSpec(neighbour: Neighbour): NeighbourSpec {
 }
 
 function toAdvertise(routes: readonly NeighbourRoutes[]): NonNullable<NeighbourSpec["toAdvertise"]> {
-  const preferences = prefixesBy(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
-  const communities = prefixesBy(routes, (one) => one.communities.map(communityName))
+  const preferences = groupPrefixesBy(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
+  const communities = groupPrefixesBy(routes, (one) => one.communities.map(formatCommunityName))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)
   const withCommunity = sortByKey(communities, ([community]) => community)
   return {

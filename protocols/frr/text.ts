@@ -1,19 +1,19 @@
 import type { Family } from "../ip.ts"
 import {
-  type BfdProfile,
-  communityName,
-  familiesOf,
-  familyOfPrefix,
+  type FrrBfdProfile,
+  formatCommunityName,
+  listNeighbourFamilies,
+  getPrefixFamily,
   type FrrConfiguration,
   type FrrRouter,
   sortByKey,
   isLargeCommunity,
-  type Neighbour,
-  neighbourId,
+  type FrrNeighborConfig,
+  formatNeighbourId,
   type NeighbourRoutes,
-  prefixesBy,
-  prefixesOf,
-  routersInOrder,
+  groupPrefixesBy,
+  listRouterPrefixes,
+  sortRouters,
   sortUnique,
 } from "./configuration.ts"
 
@@ -30,7 +30,7 @@ export function renderFrrConf(
   configuration: FrrConfiguration,
   { hostname, logLevel, extras = "" }: FrrTextOptions,
 ): string {
-  const routers = routersInOrder(configuration).map((router) => ({
+  const routers = sortRouters(configuration).map((router) => ({
     ...router,
     neighbours: sortByKey(router.neighbours, ({ asn, at }) => `${asn}@${at}@${router.vrf ?? ""}`),
   }))
@@ -85,7 +85,7 @@ const wellKnownNames: ReadonlyMap<string, string> = new Map([
   ["65535:65284", "no-peer"],
 ])
 
-const nameOf = ({ at }: Neighbour, { vrf }: FrrRouter): string => neighbourId(at, vrf)
+const nameOf = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatNeighbourId(at, vrf)
 
 const families: readonly Family[] = ["ipv4", "ipv6"]
 const ipWord = (family: Family): string => (family === "ipv4" ? "ip" : "ipv6")
@@ -98,7 +98,7 @@ interface RouteMapEntry {
   readonly prefixes: readonly string[]
 }
 
-function filters(neighbour: Neighbour, name: string, routerAsn: number): string[] {
+function filters(neighbour: FrrNeighborConfig, name: string, routerAsn: number): string[] {
   const { routes, localAsn = routerAsn } = neighbour
   const lines = [`route-map ${name}-in deny 20`]
   const entries = [
@@ -111,7 +111,7 @@ function filters(neighbour: Neighbour, name: string, routerAsn: number): string[
       routes,
       ({ communities }) => communities,
       (community, word) => ({
-        list: `${name}-${communityName(community)}-${word}-community-prefixes`,
+        list: `${name}-${formatCommunityName(community)}-${word}-community-prefixes`,
         set: `${isLargeCommunity(community) ? "large-community" : "community"} ${wellKnownNames.get(community) ?? community} additive`,
       }),
     ),
@@ -142,7 +142,7 @@ function filters(neighbour: Neighbour, name: string, routerAsn: number): string[
   }
   const all = sortUnique(routes.flatMap(({ prefixes }) => prefixes))
   for (const family of families) {
-    const prefixes = all.filter((prefix) => familyOfPrefix(prefix) === family)
+    const prefixes = all.filter((prefix) => getPrefixFamily(prefix) === family)
     const list = `${name}-allowed-${family}`
     lines.push(
       ...(prefixes.length === 0
@@ -165,9 +165,9 @@ function routeMapEntries<K>(
   values: (one: NeighbourRoutes) => readonly K[],
   format: (value: K, word: string) => Pick<RouteMapEntry, "list" | "set">,
 ): readonly RouteMapEntry[] {
-  const entries = [...prefixesBy(routes, values)].flatMap(([value, prefixes]) =>
+  const entries = [...groupPrefixesBy(routes, values)].flatMap(([value, prefixes]) =>
     families.flatMap((family): RouteMapEntry[] => {
-      const its = sortUnique(prefixes.filter((prefix) => familyOfPrefix(prefix) === family))
+      const its = sortUnique(prefixes.filter((prefix) => getPrefixFamily(prefix) === family))
       return its.length === 0 ? [] : [{ ...format(value, ipWord(family)), family, prefixes: its }]
     }),
   )
@@ -178,7 +178,7 @@ const prefixList = (family: Family, name: string, prefixes: readonly string[]): 
   prefixes.map((prefix, i) => `${ipWord(family)} prefix-list ${name} seq ${i + 1} permit ${prefix}`)
 
 function routerLines(router: FrrRouter): string[] {
-  const prefixes = prefixesOf(router)
+  const prefixes = listRouterPrefixes(router)
   return [
     `router bgp ${router.asn}${router.vrf === undefined ? "" : ` vrf ${router.vrf}`}`,
     "  no bgp ebgp-requires-policy",
@@ -188,10 +188,10 @@ function routerLines(router: FrrRouter): string[] {
     ...(router.id === undefined ? [] : [`  bgp router-id ${router.id}`]),
     ...router.neighbours.flatMap((neighbour) => sessionLines(neighbour, router.asn)),
     ...router.neighbours.flatMap((neighbour) =>
-      familiesOf(neighbour).flatMap((family) => familyLines(neighbour, nameOf(neighbour, router), family)),
+      listNeighbourFamilies(neighbour).flatMap((family) => familyLines(neighbour, nameOf(neighbour, router), family)),
     ),
     ...families.flatMap((family) => {
-      const networks = prefixes.filter((prefix) => familyOfPrefix(prefix) === family)
+      const networks = prefixes.filter((prefix) => getPrefixFamily(prefix) === family)
       if (networks.length === 0) return []
       return inFamily(
         family,
@@ -201,14 +201,14 @@ function routerLines(router: FrrRouter): string[] {
   ]
 }
 
-const isExternal = ({ asn }: Neighbour, routerAsn: number): boolean =>
+const isExternal = ({ asn }: FrrNeighborConfig, routerAsn: number): boolean =>
   asn === "external" || (typeof asn === "number" && asn !== routerAsn)
 
-function sessionLines(neighbour: Neighbour, routerAsn: number): string[] {
+function sessionLines(neighbour: FrrNeighborConfig, routerAsn: number): string[] {
   const { at, unnumbered, asn, localAsn, timers, connectSeconds, password, sourceAddress, bfdProfile } = neighbour
   const { ttlSecurityHops } = neighbour
   const seconds = (ms: number): number => Math.trunc(ms / 1000)
-  const isIpv6Only = !unnumbered && familiesOf(neighbour).every((family) => family === "ipv6")
+  const isIpv6Only = !unnumbered && listNeighbourFamilies(neighbour).every((family) => family === "ipv6")
   return [
     `${unnumbered ? "interface " : ""}remote-as ${asn}`,
     ...(ttlSecurityHops !== undefined
@@ -228,7 +228,7 @@ function sessionLines(neighbour: Neighbour, routerAsn: number): string[] {
   ].map((line) => `  neighbor ${at} ${line}`)
 }
 
-const familyLines = ({ at }: Neighbour, name: string, family: Family): string[] =>
+const familyLines = ({ at }: FrrNeighborConfig, name: string, family: Family): string[] =>
   inFamily(family, [
     `neighbor ${at} activate`,
     `neighbor ${at} route-map ${name}-in in`,
@@ -241,7 +241,7 @@ const inFamily = (family: Family, lines: readonly string[]): string[] => [
   "  exit-address-family",
 ]
 
-function bfdLines(profiles: readonly BfdProfile[]): string[] {
+function bfdLines(profiles: readonly FrrBfdProfile[]): string[] {
   if (profiles.length === 0) return []
   const line = (text: string, value: number | undefined): string[] => (value === undefined ? [] : [`${text} ${value}`])
   return [

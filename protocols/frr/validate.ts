@@ -1,4 +1,4 @@
-import type { FrrRouter, Neighbour } from "./configuration.ts"
+import type { FrrRouter, FrrNeighborConfig } from "./configuration.ts"
 
 /** The maximum length of a TCP MD5 key in Linux and FRR. RFC 2385 sets no limit. */
 const maxPasswordLength = 80
@@ -7,7 +7,7 @@ const isWord = (text: string): boolean => /^[!-~]+$/.test(text)
 
 /** Returns an error message if a field would break out of its token or line in `frr.conf`, otherwise undefined. */
 export function validateFrrNeighbour(
-  { at, password, bfdProfile }: Pick<Neighbour, "at" | "password" | "bfdProfile">,
+  { at, password, bfdProfile }: Pick<FrrNeighborConfig, "at" | "password" | "bfdProfile">,
   { vrf }: Pick<FrrRouter, "vrf">,
 ): string | undefined {
   const words = { interface: at, vrf, bfdProfile }

@@ -1,10 +1,17 @@
 import { createHmac, createSecretKey, type KeyObject, timingSafeEqual } from "node:crypto"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { etherTypes, headerLength } from "../ethernet/frame.ts"
+import { etherTypes, ethernetHeaderLength } from "../ethernet/frame.ts"
 import { formatMac } from "../ethernet/mac.ts"
-import { familyOf, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
-import { type AddressState, causes, type Heartbeat, kinds, precedences, type Suspect } from "./message.ts"
+import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
+import {
+  type AddressState,
+  failureCauses,
+  type Heartbeat,
+  heartbeatKinds,
+  precedences,
+  type HeartbeatSuspect,
+} from "./message.ts"
 
 /*
  * After the Ethernet header, in network byte order:
@@ -26,8 +33,8 @@ const maxTags = 5
 /** Suspects that do not fit are left out. Overlay networks have an MTU below 1,500 bytes. */
 const maxBodyBytes = 1280 - maxTags * tagBytes
 const noCause = 255
-const scratch = Buffer.alloc(headerLength + maxBodyBytes + maxTags * tagBytes)
-const scratchBody = scratch.subarray(headerLength)
+const scratch = Buffer.alloc(ethernetHeaderLength + maxBodyBytes + maxTags * tagBytes)
+const scratchBody = scratch.subarray(ethernetHeaderLength)
 const scratchMessage = Buffer.alloc(messageBytes)
 
 /** Why a frame is not a valid heartbeat. `foreign` means that another protocol uses the experimental EtherType. */
@@ -46,7 +53,7 @@ const tagOf = (key: KeyObject, body: Uint8Array): Buffer =>
   createHmac("sha256", key).update(body).digest().subarray(0, tagBytes)
 
 const nameFieldBytes = (name: string): number => fieldHeaderBytes + Buffer.byteLength(name)
-const addressFieldBytes = (ip: Ip): number => fieldHeaderBytes + (familyOf(ip) === "ipv4" ? 4 : 16)
+const addressFieldBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip) === "ipv4" ? 4 : 16)
 
 /** Returns how many of the first `messages` of one sender fit into a frame. The first one always does. */
 export function countFitting(messages: readonly Heartbeat[]): number {
@@ -88,14 +95,14 @@ export function encodeHeartbeats(
     scratchMessage.writeUInt8(message.downCount, 0)
     scratchMessage.writeUInt32BE(message.session, 1)
     scratchMessage.writeDoubleBE(message.sentMs, 5)
-    add(fields.message, kinds.indexOf(message.kind), scratchMessage)
+    add(fields.message, heartbeatKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
     for (const { ip, precedence } of message.addresses)
       add(fields.address, precedences.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
       const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
-      add(type, cause === undefined ? noCause : causes.indexOf(cause), name)
+      add(type, cause === undefined ? noCause : failureCauses.indexOf(cause), name)
     }
   }
   body.writeUInt32BE(magic, 0)
@@ -103,13 +110,17 @@ export function encodeHeartbeats(
   body.writeUInt8(keys.length, 6)
   scratch.copy(body, 7, 6, 12)
   for (const [i, key] of keys.entries()) body.set(tagOf(key, body.subarray(0, length)), length + i * tagBytes)
-  return Buffer.from(scratch.subarray(0, headerLength + length + keys.length * tagBytes))
+  return Buffer.from(scratch.subarray(0, ethernetHeaderLength + length + keys.length * tagBytes))
 }
 
 /** Verifies and decodes an Ethernet frame. No field is parsed before a tag has matched. Never throws. */
 export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result<readonly Heartbeat[], HeartbeatError> {
-  if (frame.length < headerLength + fixedBytes) return err("foreign")
-  const payload = Buffer.from(frame.buffer, frame.byteOffset + headerLength, frame.length - headerLength)
+  if (frame.length < ethernetHeaderLength + fixedBytes) return err("foreign")
+  const payload = Buffer.from(
+    frame.buffer,
+    frame.byteOffset + ethernetHeaderLength,
+    frame.length - ethernetHeaderLength,
+  )
   if (payload.readUInt32BE(0) !== magic) return err("foreign")
   const length = payload.readUInt16BE(4)
   const tags = payload.readUInt8(6)
@@ -125,7 +136,7 @@ export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result
 }
 
 type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
-  suspects: Suspect[]
+  suspects: HeartbeatSuspect[]
   addresses: AddressState[]
 }
 
@@ -140,7 +151,7 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
     const message = messages.at(-1)
     if (type === fields.from) from = body.toString("utf8", start, at)
     else if (type === fields.message) {
-      const [kind, sentMs] = [kinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
+      const [kind, sentMs] = [heartbeatKinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
       if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
       const [downCount, session] = [body.readUInt8(start), body.readUInt32BE(start + 1)]
       messages.push({
@@ -160,7 +171,9 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
     else if (type === fields.sample) message.sample = ipFromBytes(body.subarray(start, at))
     else if (type === fields.suspect || type === fields.confirmedSuspect) {
       const isConfirmed = type === fields.confirmedSuspect || undefined
-      message.suspects.push(omitUndefined({ name: body.toString("utf8", start, at), cause: causes[code], isConfirmed }))
+      message.suspects.push(
+        omitUndefined({ name: body.toString("utf8", start, at), cause: failureCauses[code], isConfirmed }),
+      )
     } else if (type === fields.address) {
       const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), precedences[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")

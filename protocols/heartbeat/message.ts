@@ -1,19 +1,19 @@
 import type { Ip } from "../ip.ts"
 
 /** The index in each of these lists is the value on the wire. */
-export const kinds = ["hello", "ping", "ack", "alert"] as const
-export const causes = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
+export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
+export const failureCauses = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
 export const precedences = ["none", "released", "second", "disputed", "first"] as const
 
 /** The reason why a node is considered down. */
-export type Cause = (typeof causes)[number]
+export type FailureCause = (typeof failureCauses)[number]
 
 /** Maximum number of `addresses` in one message. */
-export const maxAddresses = 32
+export const maxHeartbeatAddresses = 32
 
 /** A message between the speakers of one segment. `cluster/liveness/README.md` describes the protocol. */
 export interface Heartbeat {
-  readonly kind: (typeof kinds)[number]
+  readonly kind: (typeof heartbeatKinds)[number]
   /** The sender's node name. */
   readonly from: string
   /** The sender's MAC. The Ethernet source is not used, because some bonds rewrite it. */
@@ -26,7 +26,7 @@ export interface Heartbeat {
   /** In an ack: a byte that changes whenever the sender declares the recipient down. 0 if it never has. */
   readonly downCount: number
   /** Nodes that do not answer the sender. An ack lists only nodes that its ping listed. */
-  readonly suspects: readonly Suspect[]
+  readonly suspects: readonly HeartbeatSuspect[]
   /** An ack lists the addresses of its ping. */
   readonly addresses: readonly AddressState[]
   /** In an ack: an address of the sender that the recipient should check with ARP or NDP. */
@@ -34,10 +34,10 @@ export interface Heartbeat {
 }
 
 /** A node that does not answer the sender's heartbeats. */
-export interface Suspect {
+export interface HeartbeatSuspect {
   readonly name: string
   /** The reason why the node is considered down. Set only in an ack. */
-  readonly cause?: Cause
+  readonly cause?: FailureCause
   /** In an ack: the sender has declared the node down, so its verdict does not rest on its own pings alone. */
   readonly isConfirmed?: true
 }

@@ -37,7 +37,7 @@ export function encrypt(plain: Uint8Array, sealing: Sealing, additional: Uint8Ar
   return Buffer.concat([Uint8Array.of(version), nonce, sealed, cipher.getAuthTag()])
 }
 
-export function encryptedLength(plainBytes: number, version: EncryptionVersion = 1): number {
+export function getEncryptedLength(plainBytes: number, version: EncryptionVersion = 1): number {
   return encryptionOverheadBytes + (version === 1 ? plainBytes : plainBytes + BLOCK_BYTES - (plainBytes % BLOCK_BYTES))
 }
 
@@ -51,7 +51,7 @@ export function decrypt(
   const version = payload[0]
   if (version === undefined) return err({ kind: "ciphertext-too-short", actual: 0 })
   if (version > 1) return err({ kind: "unknown-encryption-version", version })
-  if (payload.length < encryptedLength(0, version === 0 ? 0 : 1))
+  if (payload.length < getEncryptedLength(0, version === 0 ? 0 : 1))
     return err({ kind: "ciphertext-too-short", actual: payload.length })
   const nonce = payload.subarray(1, 1 + NONCE_BYTES)
   const sealed = payload.subarray(1 + NONCE_BYTES, payload.length - TAG_BYTES)
@@ -87,7 +87,10 @@ function unpadded(plain: Uint8Array): Result<Uint8Array, EncryptionError> {
 }
 
 /** Derives the keys of all MetalLB versions since v0.14.0 from a secret. Each version accepts only its own. */
-export const metallbKeys = (secret: Uint8Array): readonly Uint8Array[] => [metallbKey(secret), digestKey(secret)]
+export const deriveMetallbKeys = (secret: Uint8Array): readonly Uint8Array[] => [
+  deriveMetallbKey(secret),
+  digestKey(secret),
+]
 
 /** Derives the key of MetalLB v0.16 and later. */
 const digestKey = (secret: Uint8Array): Uint8Array => Uint8Array.from(createHash("sha256").update(secret).digest())
@@ -96,7 +99,7 @@ const digestKey = (secret: Uint8Array): Uint8Array => Uint8Array.from(createHash
  * Derives the key of MetalLB before v0.16: the secret's raw bytes followed by the SHA-256 of empty input, truncated to
  * 32 bytes (16 before v0.14.0). A trailing newline is part of the secret.
  */
-export function metallbKey(secret: Uint8Array, keyBytes: 16 | 32 = 32): Uint8Array {
+export function deriveMetallbKey(secret: Uint8Array, keyBytes: 16 | 32 = 32): Uint8Array {
   const hashOfNothing = createHash("sha256").digest()
   return Uint8Array.from(Buffer.concat([secret, hashOfNothing]).subarray(0, keyBytes))
 }

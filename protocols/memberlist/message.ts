@@ -1,59 +1,83 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
-import { maxRingSize, messageType, type StreamLimits, streamLimits } from "./numbers.ts"
-import { type Body, bool, count, optional, raw, type Struct, struct, text, u16, u32 } from "./struct.ts"
+import { maxRingSize, memberlistMessageType, type StreamLimits, computeStreamLimits } from "./numbers.ts"
+import {
+  type StructBody,
+  boolField,
+  countField,
+  optionalField,
+  bytesField,
+  type Struct,
+  defineStruct,
+  textField,
+  uint16Field,
+  uint32Field,
+} from "./struct.ts"
 
-const someRaw = optional(raw, (value) => value === undefined || value.length === 0)
-const someText = optional(text, (value) => value === "")
-const someU16 = optional(u16, (value) => value === 0)
+const someRaw = optionalField(bytesField, (value) => value === undefined || value.length === 0)
+const someText = optionalField(textField, (value) => value === "")
+const someU16 = optionalField(uint16Field, (value) => value === 0)
 
-const pingFields = { SeqNo: u32, Node: text, SourceAddr: someRaw, SourcePort: someU16, SourceNode: someText }
-const indirectPingFields = {
-  SeqNo: u32,
-  Target: raw,
-  Port: u16,
-  Node: text,
-  Nack: bool,
+const pingFields = {
+  SeqNo: uint32Field,
+  Node: textField,
   SourceAddr: someRaw,
   SourcePort: someU16,
   SourceNode: someText,
 }
-const ackFields = { SeqNo: u32, Payload: raw }
-const nackFields = { SeqNo: u32 }
-const accusationFields = { Incarnation: u32, Node: text, From: text }
-const aliveFields = { Incarnation: u32, Node: text, Addr: raw, Port: u16, Meta: raw, Vsn: raw }
-const errorFields = { Error: text }
-const pushPullHeaderFields = { Nodes: count, UserStateLen: count, Join: bool }
-const pushPullNodeFields = {
-  Name: text,
-  Addr: raw,
-  Port: u16,
-  Meta: raw,
-  Incarnation: u32,
-  State: count,
-  Vsn: raw,
+const indirectPingFields = {
+  SeqNo: uint32Field,
+  Target: bytesField,
+  Port: uint16Field,
+  Node: textField,
+  Nack: boolField,
+  SourceAddr: someRaw,
+  SourcePort: someU16,
+  SourceNode: someText,
 }
-const userHeaderFields = { UserMsgLen: count }
+const ackFields = { SeqNo: uint32Field, Payload: bytesField }
+const nackFields = { SeqNo: uint32Field }
+const accusationFields = { Incarnation: uint32Field, Node: textField, From: textField }
+const aliveFields = {
+  Incarnation: uint32Field,
+  Node: textField,
+  Addr: bytesField,
+  Port: uint16Field,
+  Meta: bytesField,
+  Vsn: bytesField,
+}
+const errorFields = { Error: textField }
+const pushPullHeaderFields = { Nodes: countField, UserStateLen: countField, Join: boolField }
+const pushPullNodeFields = {
+  Name: textField,
+  Addr: bytesField,
+  Port: uint16Field,
+  Meta: bytesField,
+  Incarnation: uint32Field,
+  State: countField,
+  Vsn: bytesField,
+}
+const userHeaderFields = { UserMsgLen: countField }
 
 /** A direct probe. An empty `node` matches any receiver. The ack goes to the source fields if they are set. */
-export type Ping = { readonly kind: "ping" } & Body<typeof pingFields>
+export type Ping = { readonly kind: "ping" } & StructBody<typeof pingFields>
 /** A request to ping `target` (4 or 16 bytes) on the sender's behalf. */
-export type IndirectPing = { readonly kind: "indirect-ping" } & Body<typeof indirectPingFields>
+export type IndirectPing = { readonly kind: "indirect-ping" } & StructBody<typeof indirectPingFields>
 /** The reply to a ping, with the same sequence number. */
-export type Ack = { readonly kind: "ack" } & Body<typeof ackFields>
+export type Ack = { readonly kind: "ack" } & StructBody<typeof ackFields>
 /** A relay's report that the target of an indirect ping did not respond. */
-export type Nack = { readonly kind: "nack" } & Body<typeof nackFields>
+export type Nack = { readonly kind: "nack" } & StructBody<typeof nackFields>
 /** Declares a node suspect. The node can refute that with a higher incarnation. */
-export type Suspect = { readonly kind: "suspect" } & Body<typeof accusationFields>
+export type SuspectMessage = { readonly kind: "suspect" } & StructBody<typeof accusationFields>
 /** Declares a node dead. If `from` is the node itself, it has left gracefully. */
-export type Dead = { readonly kind: "dead" } & Body<typeof accusationFields>
+export type DeadMessage = { readonly kind: "dead" } & StructBody<typeof accusationFields>
 /** Declares a node alive. `addr` has 4 or 16 bytes and is forwarded unchanged, because memberlist compares the raw bytes. */
-export type Alive = { readonly kind: "alive" } & Body<typeof aliveFields>
-export type User = { readonly kind: "user"; readonly payload: Uint8Array }
-export type StreamError = { readonly kind: "error" } & Body<typeof errorFields>
+export type AliveMessage = { readonly kind: "alive" } & StructBody<typeof aliveFields>
+export type UserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
+export type StreamError = { readonly kind: "error" } & StructBody<typeof errorFields>
 /** One node of a push/pull. `state`: see `nodeState`. */
-export type PushPullNode = Body<typeof pushPullNodeFields>
+export type PushPullNode = StructBody<typeof pushPullNodeFields>
 /** The full member table, which two nodes exchange over TCP. */
 export interface PushPull {
   readonly kind: "push-pull"
@@ -63,9 +87,9 @@ export interface PushPull {
 }
 
 /** The messages sent over UDP. */
-export type PacketMessage = Ping | IndirectPing | Ack | Nack | Suspect | Alive | Dead | User
+export type PacketMessage = Ping | IndirectPing | Ack | Nack | SuspectMessage | AliveMessage | DeadMessage | UserMessage
 /** The messages sent over TCP. */
-export type StreamMessage = Ping | Ack | StreamError | PushPull | User
+export type StreamMessage = Ping | Ack | StreamError | PushPull | UserMessage
 
 export type MessageError =
   | MsgpackError
@@ -74,21 +98,21 @@ export type MessageError =
   | { readonly kind: "too-many-nodes"; readonly actual: number }
   | { readonly kind: "too-long"; readonly actual: number; readonly limit: number }
 
-type StructMessage = Exclude<PacketMessage | StreamMessage, User | PushPull>
+type StructMessage = Exclude<PacketMessage | StreamMessage, UserMessage | PushPull>
 /** The type byte and codec of each message. */
 const rows: { readonly [K in StructMessage["kind"]]: Row<Extract<StructMessage, { kind: K }>> } = {
-  ping: row(messageType.ping, struct("ping", pingFields)),
-  "indirect-ping": row(messageType.indirectPing, struct("indirect ping", indirectPingFields)),
-  ack: row(messageType.ack, struct("ack", ackFields)),
-  nack: row(messageType.nack, struct("nack", nackFields)),
-  suspect: row(messageType.suspect, struct("suspect", accusationFields)),
-  dead: row(messageType.dead, struct("dead", accusationFields)),
-  alive: row(messageType.alive, struct("alive", aliveFields)),
-  error: row(messageType.error, struct("error", errorFields)),
+  ping: row(memberlistMessageType.ping, defineStruct("ping", pingFields)),
+  "indirect-ping": row(memberlistMessageType.indirectPing, defineStruct("indirect ping", indirectPingFields)),
+  ack: row(memberlistMessageType.ack, defineStruct("ack", ackFields)),
+  nack: row(memberlistMessageType.nack, defineStruct("nack", nackFields)),
+  suspect: row(memberlistMessageType.suspect, defineStruct("suspect", accusationFields)),
+  dead: row(memberlistMessageType.dead, defineStruct("dead", accusationFields)),
+  alive: row(memberlistMessageType.alive, defineStruct("alive", aliveFields)),
+  error: row(memberlistMessageType.error, defineStruct("error", errorFields)),
 }
-const pushPullHeader = struct("push/pull header", pushPullHeaderFields)
-const pushPullNode = struct("push/pull node", pushPullNodeFields)
-const userHeader = struct("user header", userHeaderFields)
+const pushPullHeader = defineStruct("push/pull header", pushPullHeaderFields)
+const pushPullNode = defineStruct("push/pull node", pushPullNodeFields)
+const userHeader = defineStruct("user header", userHeaderFields)
 
 interface Row<M> {
   readonly type: number
@@ -99,20 +123,20 @@ function row<M>(type: number, body: Struct<Omit<M, "kind">>): Row<M> {
 }
 
 const packetKinds = new Map<number, Exclude<StructMessage["kind"], "error">>([
-  [messageType.ping, "ping"],
-  [messageType.indirectPing, "indirect-ping"],
-  [messageType.ack, "ack"],
-  [messageType.nack, "nack"],
-  [messageType.suspect, "suspect"],
-  [messageType.dead, "dead"],
-  [messageType.alive, "alive"],
+  [memberlistMessageType.ping, "ping"],
+  [memberlistMessageType.indirectPing, "indirect-ping"],
+  [memberlistMessageType.ack, "ack"],
+  [memberlistMessageType.nack, "nack"],
+  [memberlistMessageType.suspect, "suspect"],
+  [memberlistMessageType.dead, "dead"],
+  [memberlistMessageType.alive, "alive"],
 ])
 
 /** Encodes the type byte and the body, without compression or encryption. */
 export function encodeMessage(message: PacketMessage): Uint8Array {
   const writer = new MsgpackWriter()
   if (message.kind === "user") {
-    writer.byte(messageType.user)
+    writer.byte(memberlistMessageType.user)
     writer.bytes(message.payload)
   } else writeStruct(writer, message)
   return writer.done()
@@ -122,7 +146,7 @@ export function encodeMessage(message: PacketMessage): Uint8Array {
 export function decodeMessage(bytes: Uint8Array): Result<PacketMessage, MessageError> {
   const type = bytes[0]
   if (type === undefined) return err({ kind: "empty" })
-  if (type === messageType.user) return ok({ kind: "user", payload: new MsgpackReader(bytes, 1).rest() })
+  if (type === memberlistMessageType.user) return ok({ kind: "user", payload: new MsgpackReader(bytes, 1).rest() })
   const kind = packetKinds.get(type)
   if (kind === undefined) return err({ kind: "unexpected-type", type })
   const reader = new MsgpackReader(bytes, 1)
@@ -134,13 +158,13 @@ export function decodeMessage(bytes: Uint8Array): Result<PacketMessage, MessageE
 export function encodeStreamMessage(message: StreamMessage): Uint8Array {
   const writer = new MsgpackWriter()
   if (message.kind === "push-pull") {
-    writer.byte(messageType.pushPull)
+    writer.byte(memberlistMessageType.pushPull)
     const { join, nodes, userState } = message
     pushPullHeader.write(writer, { join, nodes: nodes.length, userStateLen: userState.length })
     for (const node of nodes) pushPullNode.write(writer, node)
     writer.bytes(userState)
   } else if (message.kind === "user") {
-    writer.byte(messageType.user)
+    writer.byte(memberlistMessageType.user)
     userHeader.write(writer, { userMsgLen: message.payload.length })
     writer.bytes(message.payload)
   } else writeStruct(writer, message)
@@ -149,32 +173,32 @@ export function encodeStreamMessage(message: StreamMessage): Uint8Array {
 
 /** The position in a partly decoded push/pull, from which decoding resumes. */
 export interface PushPullProgress {
-  header?: Body<typeof pushPullHeaderFields> | undefined
+  header?: StructBody<typeof pushPullHeaderFields> | undefined
   readonly nodes: PushPullNode[]
   offset: number
 }
-export const noProgress = (): PushPullProgress => ({ nodes: [], offset: 1 })
+export const initialPushPullProgress = (): PushPullProgress => ({ nodes: [], offset: 1 })
 
 /** Decodes a TCP message. After `truncated`, call it again with more bytes and the same `progress`. Never throws. */
 export function decodeStreamMessage(
   bytes: Uint8Array,
-  max: StreamLimits = streamLimits(maxRingSize),
-  progress: PushPullProgress = noProgress(),
+  max: StreamLimits = computeStreamLimits(maxRingSize),
+  progress: PushPullProgress = initialPushPullProgress(),
 ): Result<StreamMessage, MessageError> {
   const type = bytes[0]
   const reader = new MsgpackReader(bytes, 1)
   switch (type) {
     case undefined:
       return err({ kind: "empty" })
-    case messageType.ping:
+    case memberlistMessageType.ping:
       return whole(reader, { kind: "ping", ...rows.ping.body.read(reader) })
-    case messageType.ack:
+    case memberlistMessageType.ack:
       return whole(reader, { kind: "ack", ...rows.ack.body.read(reader) })
-    case messageType.error:
+    case memberlistMessageType.error:
       return whole(reader, { kind: "error", ...rows.error.body.read(reader) })
-    case messageType.pushPull:
+    case memberlistMessageType.pushPull:
       return readPushPull(bytes, max, progress)
-    case messageType.user: {
+    case memberlistMessageType.user: {
       const { userMsgLen } = userHeader.read(reader)
       if (userMsgLen > max.bytes) return err(tooLong(userMsgLen, max))
       return whole(reader, { kind: "user", payload: reader.take(userMsgLen) })

@@ -1,5 +1,5 @@
 /** The first byte of a message, as defined in `net.go` of hashicorp/memberlist. */
-export const messageType = {
+export const memberlistMessageType = {
   ping: 0,
   indirectPing: 1,
   ack: 2,
@@ -27,7 +27,7 @@ export const nodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
 export const versionBytes: Uint8Array = Uint8Array.of(1, 5, 2, 0, 0, 0)
 
 /** The size limits of gossip messages. */
-export const limits = {
+export const memberlistLimits = {
   /** Maximum number of messages in a compound message, whose count is one byte. */
   compoundParts: 255,
   metaBytes: 512,
@@ -60,7 +60,7 @@ export interface StreamLimits {
  * Returns stream limits that scale with the cluster. A push/pull entry takes 85 to 850 bytes, and up to 50% more after
  * compression. The constant part allows for unknown members.
  */
-export const streamLimits = (knownNodes: number): StreamLimits => ({
-  bytes: Math.min(limits.streamBytes, (128 << 10) + (knownNodes << 11)),
+export const computeStreamLimits = (knownNodes: number): StreamLimits => ({
+  bytes: Math.min(memberlistLimits.streamBytes, (128 << 10) + (knownNodes << 11)),
   nodes: 1024 + 2 * knownNodes,
 })

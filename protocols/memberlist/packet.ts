@@ -1,15 +1,15 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { decrypt, type EncryptionError, encrypt, type Sealing } from "./encryption.ts"
 import { decodeMessage, type MessageError, type PacketMessage } from "./message.ts"
-import { limits, messageType } from "./numbers.ts"
+import { memberlistLimits, memberlistMessageType } from "./numbers.ts"
 import {
-  decodeChecked,
+  decodeWithChecksum,
   decodeCompound,
   decodeCompressed,
-  encodeChecked,
+  encodeWithChecksum,
   encodeCompressed,
   encodeLabel,
-  labelHeaderLength,
+  readLabelHeaderLength,
   type WrappingError,
 } from "./wrapping.ts"
 
@@ -44,7 +44,7 @@ export type PacketError =
   | { readonly kind: "wrong-label" }
   | { readonly kind: "nested-too-deep" }
 
-export interface Packet {
+export interface GossipPacket {
   readonly messages: readonly PacketMessage[]
   /** Errors of parts that could not be decoded. The other parts remain valid. */
   readonly errors: readonly PacketError[]
@@ -57,14 +57,14 @@ export function encodePacket(message: Uint8Array, wrapping: PacketWrapping): Uin
     const compressed = encodeCompressed(message)
     if (compressed.length < message.length) bytes = compressed
   }
-  if (wrapping.checksum) bytes = encodeChecked(bytes)
+  if (wrapping.checksum) bytes = encodeWithChecksum(bytes)
   if (wrapping.sealing) bytes = encrypt(bytes, wrapping.sealing, wrapping.label)
   return wrapping.label.length > 0 ? Buffer.concat([encodeLabel(wrapping.label), bytes]) : bytes
 }
 
 /** Decrypts, decompresses and decodes a datagram. Never throws. */
-export function decodePacket(bytes: Uint8Array, security: PacketSecurity): Result<Packet, PacketError> {
-  const header = labelHeaderLength(bytes)
+export function decodePacket(bytes: Uint8Array, security: PacketSecurity): Result<GossipPacket, PacketError> {
+  const header = readLabelHeaderLength(bytes)
   if (!header.ok) return header
   if (header.value === undefined) return err({ kind: bytes.length === 0 ? "empty" : "bad-label-header" })
   const label = header.value > 0 ? bytes.subarray(2, header.value) : bytes.subarray(0, 0)
@@ -76,22 +76,22 @@ export function decodePacket(bytes: Uint8Array, security: PacketSecurity): Resul
     if (opened.ok) plain = opened.value
     else if (!security.acceptPlain) return opened
   }
-  const checked = decodeChecked(plain)
+  const checked = decodeWithChecksum(plain)
   if (!checked.ok) return checked
 
   const messages: PacketMessage[] = []
   const errors: PacketError[] = []
-  let inflatable: number = limits.packetInflatedBytes
+  let inflatable: number = memberlistLimits.packetInflatedBytes
   const unwrap = (part: Uint8Array, depth: number): void => {
-    if (messages.length + errors.length >= limits.packetMessages) return
-    if (depth > limits.packetDepth) {
+    if (messages.length + errors.length >= memberlistLimits.packetMessages) return
+    if (depth > memberlistLimits.packetDepth) {
       errors.push({ kind: "nested-too-deep" })
-    } else if (part[0] === messageType.compound) {
+    } else if (part[0] === memberlistMessageType.compound) {
       const compound = decodeCompound(part)
       if (!compound.ok) return void errors.push(compound.error)
       for (const inner of compound.value.parts) unwrap(inner, depth + 1)
       if (compound.value.truncated > 0) errors.push({ kind: "compound-truncated", actual: part.length })
-    } else if (part[0] === messageType.compress) {
+    } else if (part[0] === memberlistMessageType.compress) {
       const inflated = decodeCompressed(part, inflatable)
       if (!inflated.ok) return void errors.push(inflated.error)
       inflatable -= inflated.value.length

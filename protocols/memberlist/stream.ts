@@ -1,16 +1,22 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { decrypt, type EncryptionError, encrypt, encryptedLength, type Sealing } from "./encryption.ts"
+import { decrypt, type EncryptionError, encrypt, getEncryptedLength, type Sealing } from "./encryption.ts"
 import {
   decodeStreamMessage,
   encodeStreamMessage,
   type MessageError,
-  noProgress,
+  initialPushPullProgress,
   type StreamMessage,
 } from "./message.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
-import { maxRingSize, messageType, type StreamLimits, streamLimits } from "./numbers.ts"
+import { maxRingSize, memberlistMessageType, type StreamLimits, computeStreamLimits } from "./numbers.ts"
 import type { PacketSecurity } from "./packet.ts"
-import { decodeCompressed, encodeCompressed, encodeLabel, labelHeaderLength, type WrappingError } from "./wrapping.ts"
+import {
+  decodeCompressed,
+  encodeCompressed,
+  encodeLabel,
+  readLabelHeaderLength,
+  type WrappingError,
+} from "./wrapping.ts"
 
 /**
  * A TCP stream carries one message in each direction, at most:
@@ -52,19 +58,19 @@ export function wrapStream(packed: Uint8Array, wrapping: Omit<StreamWrapping, "c
   const { direction, label, sealing } = wrapping
   const header = direction === "request" ? encodeLabel(label) : new Uint8Array()
   if (!sealing) return Buffer.concat([header, packed])
-  const frame = frameHeader(encryptedLength(packed.length, sealing.version))
+  const frame = frameHeader(getEncryptedLength(packed.length, sealing.version))
   return Buffer.concat([header, frame, encrypt(packed, sealing, Buffer.concat([frame, label]))])
 }
 
 function frameHeader(length: number): Uint8Array {
   const writer = new MsgpackWriter()
-  writer.byte(messageType.encrypt)
+  writer.byte(memberlistMessageType.encrypt)
   writer.u32(length)
   return writer.done()
 }
 
 /** Returns the error text to send before closing, or undefined to close silently. */
-export const errorReplyFor = (error: StreamDecodeError): string | undefined => answers[error.kind]
+export const formatErrorReply = (error: StreamDecodeError): string | undefined => answers[error.kind]
 
 const inflating = "the stream cannot be decompressed"
 const decrypting = "the stream cannot be decrypted"
@@ -97,14 +103,18 @@ export class StreamDecoder {
   readonly #security: PacketSecurity
   readonly #direction: StreamDirection
   readonly #limits: StreamLimits
-  readonly #progress = noProgress()
+  readonly #progress = initialPushPullProgress()
   #buffer = new Uint8Array()
   #length = 0
   /** Number of bytes required before the next attempt. */
   #need = 1
   #parsedBytes = 0
 
-  constructor(security: PacketSecurity, direction: StreamDirection, limits: StreamLimits = streamLimits(maxRingSize)) {
+  constructor(
+    security: PacketSecurity,
+    direction: StreamDirection,
+    limits: StreamLimits = computeStreamLimits(maxRingSize),
+  ) {
     this.#security = security
     this.#direction = direction
     this.#limits = limits
@@ -154,7 +164,7 @@ export class StreamDecoder {
 
   #decode(bytes: Uint8Array): Result<StreamMessage, StreamDecodeError> | undefined {
     const { label, keys, acceptPlain } = this.#security
-    const header = this.#direction === "request" ? labelHeaderLength(bytes) : ok(0)
+    const header = this.#direction === "request" ? readLabelHeaderLength(bytes) : ok(0)
     if (!header.ok) return header
     if (header.value === undefined) return undefined
     if (this.#direction === "request") {
@@ -163,7 +173,7 @@ export class StreamDecoder {
     }
     const body = bytes.subarray(header.value)
     if (body.length === 0) return undefined
-    if (body[0] === messageType.encrypt) return this.#decrypt(body, header.value)
+    if (body[0] === memberlistMessageType.encrypt) return this.#decrypt(body, header.value)
     if (keys.length > 0 && !acceptPlain) return err({ kind: "not-encrypted" })
     const message = this.#inflate(body)
     if (message.ok || message.error.kind !== "truncated") return message
@@ -187,7 +197,7 @@ export class StreamDecoder {
 
   /** Decompresses and decodes a message. Returns `truncated` only if more data from the stream can complete it. */
   #inflate(body: Uint8Array): Result<StreamMessage, StreamDecodeError> {
-    if (body[0] !== messageType.compress) return decodeStreamMessage(body, this.#limits, this.#progress)
+    if (body[0] !== memberlistMessageType.compress) return decodeStreamMessage(body, this.#limits, this.#progress)
     const plain = decodeCompressed(body, this.#limits.bytes)
     if (!plain.ok) return plain
     const message = decodeStreamMessage(plain.value, this.#limits)

@@ -10,31 +10,34 @@ interface Field<T> {
   readonly optional?: (value: T) => boolean
 }
 
-export const u8: Field<number> = unsigned(0xff)
-export const u16: Field<number> = unsigned(0xffff)
-export const u32: Field<number> = unsigned(0xffff_ffff)
+export const uint8Field: Field<number> = unsigned(0xff)
+export const uint16Field: Field<number> = unsigned(0xffff)
+export const uint32Field: Field<number> = unsigned(0xffff_ffff)
 /** A count. It is signed in Go but must not be negative, because that crashes memberlist 0.5.1. */
-export const count: Field<number> = {
+export const countField: Field<number> = {
   zero: 0,
   read: (reader, name) => reader.within(name, 0x7fff_ffff),
   write: (writer, value) => writer.signed(value),
 }
-export const bool: Field<boolean> = {
+export const boolField: Field<boolean> = {
   zero: false,
   read: (reader, name) => reader.boolean(name),
   write: (writer, value) => writer.boolean(value),
 }
-export const text: Field<string> = {
+export const textField: Field<string> = {
   zero: "",
   read: (reader, name) => reader.text(name),
   write: (writer, value) => writer.text(value),
 }
-export const raw: Field<Uint8Array | undefined> = {
+export const bytesField: Field<Uint8Array | undefined> = {
   zero: undefined,
   read: (reader, name) => reader.raw(name),
   write: (writer, value) => writer.raw(value),
 }
-export const optional = <T>(field: Field<T>, empty: (value: T) => boolean): Field<T> => ({ ...field, optional: empty })
+export const optionalField = <T>(field: Field<T>, empty: (value: T) => boolean): Field<T> => ({
+  ...field,
+  optional: empty,
+})
 
 function unsigned(max: number): Field<number> {
   return {
@@ -45,11 +48,13 @@ function unsigned(max: number): Field<number> {
 }
 
 /** The fields by their wire names, in Go's declaration order, which a struct in array form uses. */
-type Fields = Readonly<Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof raw>>
+type Fields = Readonly<
+  Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof bytesField>
+>
 type Value<F> = F extends Field<infer T> ? T : never
 
 /** The decoded struct. A wire name such as `SeqNo` becomes `seqNo`. */
-export type Body<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
+export type StructBody<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
 
 export interface Struct<T> {
   /** The value is valid only if the reader has no error afterwards. */
@@ -63,7 +68,7 @@ interface Row {
   readonly field: Field<unknown>
 }
 
-export function struct<F extends Fields>(structName: string, fields: F): Struct<Body<F>> {
+export function defineStruct<F extends Fields>(structName: string, fields: F): Struct<StructBody<F>> {
   const declared: Row[] = Object.entries(fields).map(([name, field]) => ({
     name,
     key: name.charAt(0).toLowerCase() + name.slice(1),
@@ -83,7 +88,7 @@ export function struct<F extends Fields>(structName: string, fields: F): Struct<
         if (row) body[row.key] = row.field.read(reader, `${structName} ${row.name}`)
         else reader.skip()
       }
-      return body as Body<F>
+      return body as StructBody<F>
     },
     write(writer, value) {
       const body = value as Readonly<Record<string, unknown>>

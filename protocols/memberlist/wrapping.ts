@@ -3,8 +3,8 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { type LzwError, lzwCompress, lzwDecompress } from "./lzw.ts"
 import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
-import { messageType } from "./numbers.ts"
-import { raw, struct, u8 } from "./struct.ts"
+import { memberlistMessageType } from "./numbers.ts"
+import { bytesField, defineStruct, uint8Field } from "./struct.ts"
 
 export type WrappingError =
   | MsgpackError
@@ -20,7 +20,7 @@ export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   const [only] = messages
   if (only && messages.length === 1) return only
   const writer = new MsgpackWriter()
-  writer.byte(messageType.compound)
+  writer.byte(memberlistMessageType.compound)
   writer.byte(messages.length)
   for (const message of messages) writer.u16(message.length)
   for (const message of messages) writer.bytes(message)
@@ -48,12 +48,12 @@ export function decodeCompound(bytes: Uint8Array): Result<Compound, WrappingErro
   return ok({ parts, truncated: count - parts.length })
 }
 
-const compressed = struct("compress", { Algo: u8, Buf: raw })
+const compressed = defineStruct("compress", { Algo: uint8Field, Buf: bytesField })
 const LZW = 0
 
 export function encodeCompressed(message: Uint8Array): Uint8Array {
   const writer = new MsgpackWriter()
-  writer.byte(messageType.compress)
+  writer.byte(memberlistMessageType.compress)
   compressed.write(writer, { algo: LZW, buf: lzwCompress(message) })
   return writer.done()
 }
@@ -69,17 +69,17 @@ export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8
 }
 
 /** Prepends a CRC-32 (IEEE 802.3) to the message. */
-export function encodeChecked(message: Uint8Array): Uint8Array {
+export function encodeWithChecksum(message: Uint8Array): Uint8Array {
   const writer = new MsgpackWriter()
-  writer.byte(messageType.hasCrc)
+  writer.byte(memberlistMessageType.hasCrc)
   writer.u32(crc32(message))
   writer.bytes(message)
   return writer.done()
 }
 
 /** Verifies and strips the checksum. Returns a message without one unchanged. */
-export function decodeChecked(bytes: Uint8Array): Result<Uint8Array, WrappingError> {
-  if (bytes[0] !== messageType.hasCrc || bytes.length < 5) return ok(bytes)
+export function decodeWithChecksum(bytes: Uint8Array): Result<Uint8Array, WrappingError> {
+  if (bytes[0] !== memberlistMessageType.hasCrc || bytes.length < 5) return ok(bytes)
   const actual = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
   const message = bytes.subarray(5)
   const expected = crc32(message)
@@ -89,12 +89,12 @@ export function decodeChecked(bytes: Uint8Array): Result<Uint8Array, WrappingErr
 /** Encodes the label header, which is empty for an empty label. A label has at most 255 bytes. */
 export function encodeLabel(label: Uint8Array): Uint8Array {
   if (label.length === 0) return label
-  return Buffer.concat([Uint8Array.of(messageType.label, label.length), label])
+  return Buffer.concat([Uint8Array.of(memberlistMessageType.label, label.length), label])
 }
 
 /** Returns the length of the label header: 0 if there is none, undefined if it is incomplete. */
-export function labelHeaderLength(bytes: Uint8Array): Result<number | undefined, WrappingError> {
-  if (bytes[0] !== messageType.label) return ok(bytes.length === 0 ? undefined : 0)
+export function readLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, WrappingError> {
+  if (bytes[0] !== memberlistMessageType.label) return ok(bytes.length === 0 ? undefined : 0)
   const length = bytes[1]
   if (length === 0) return err({ kind: "bad-label-header" })
   return ok(length === undefined || bytes.length < 2 + length ? undefined : 2 + length)

@@ -1,8 +1,8 @@
 import { encodeFrame, etherTypes } from "../ethernet/frame.ts"
 import { type Ip, ipToBytes } from "../ip.ts"
-import { icmpv6Checksum } from "./checksum.ts"
-import { allNodes, groupMac } from "./groups.ts"
-import { headerLengthIpv6, messageTypes, nextHeaderIcmpv6, options } from "./iana.ts"
+import { computeIcmpv6Checksum } from "./checksum.ts"
+import { allNodesMulticast, toMulticastMac } from "./groups.ts"
+import { headerLengthIpv6, ndpMessageTypes, nextHeaderIcmpv6, ndpOptionTypes } from "./iana.ts"
 
 /** A Neighbor Advertisement with the Target Link-Layer Address option (RFC 4861 §4.4). The Router flag is never set. */
 export interface NeighborAdvertisement {
@@ -31,18 +31,18 @@ export function encodeAdvertisement(advertisement: NeighborAdvertisement): Uint8
   packet.set(from, 8)
   packet.set(to, 24)
   const message = packet.subarray(headerLengthIpv6)
-  message[0] = messageTypes.neighbourAdvertisement
+  message[0] = ndpMessageTypes.neighbourAdvertisement
   message[4] = (solicited ? 0x40 : 0) | (override ? 0x20 : 0)
   message.set(ipToBytes(target), 8)
-  message[24] = options.targetLinkLayerAddress
+  message[24] = ndpOptionTypes.targetLinkLayerAddress
   message[25] = 1
   message.set(targetMac, 26)
-  view.setUint16(headerLengthIpv6 + 2, icmpv6Checksum(from, to, message))
+  view.setUint16(headerLengthIpv6 + 2, computeIcmpv6Checksum(from, to, message))
   return packet
 }
 
 /** Encodes a Neighbor Advertisement in an Ethernet frame. */
-export const advertisementFrame = (destination: Uint8Array, advertisement: NeighborAdvertisement): Uint8Array =>
+export const buildAdvertisementFrame = (destination: Uint8Array, advertisement: NeighborAdvertisement): Uint8Array =>
   encodeFrame({
     destination,
     source: advertisement.targetMac,
@@ -51,10 +51,10 @@ export const advertisementFrame = (destination: Uint8Array, advertisement: Neigh
   })
 
 /** Encodes an unsolicited Neighbor Advertisement to all nodes, which updates their caches (RFC 4861 §7.2.6). */
-export const unsolicitedFrame = (mac: Uint8Array, ip: Ip): Uint8Array =>
-  advertisementFrame(groupMac(allNodes), {
+export const buildUnsolicitedFrame = (mac: Uint8Array, ip: Ip): Uint8Array =>
+  buildAdvertisementFrame(toMulticastMac(allNodesMulticast), {
     source: ip,
-    destination: allNodes,
+    destination: allNodesMulticast,
     target: ip,
     targetMac: mac,
     solicited: false,

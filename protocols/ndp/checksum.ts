@@ -1,4 +1,4 @@
-import { internetChecksum } from "../checksum.ts"
+import { computeInternetChecksum } from "../checksum.ts"
 
 const icmpv6 = 58
 
@@ -6,5 +6,5 @@ const icmpv6 = 58
  * Computes the ICMPv6 checksum with the pseudo-header (RFC 4443 §2.3). Returns 0 for a message that already has a valid
  * checksum.
  */
-export const icmpv6Checksum = (source: Uint8Array, destination: Uint8Array, message: Uint8Array): number =>
-  internetChecksum(message.length + icmpv6, source, destination, message)
+export const computeIcmpv6Checksum = (source: Uint8Array, destination: Uint8Array, message: Uint8Array): number =>
+  computeInternetChecksum(message.length + icmpv6, source, destination, message)

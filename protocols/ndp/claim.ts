@@ -1,15 +1,21 @@
-import type { Claim } from "../ethernet/claim.ts"
-import { decodeFrame, encodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
-import { familyOf, type Ip, ipToBytes } from "../ip.ts"
+import type { NeighborClaim } from "../ethernet/claim.ts"
+import { decodeFrame, encodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
+import { getIpFamily, type Ip, ipToBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { icmpv6Checksum } from "./checksum.ts"
-import { groupMac, solicitedNodeGroup } from "./groups.ts"
-import { headerLengthIpv6, messageTypes, nextHeaderIcmpv6, options } from "./iana.ts"
-import { fixedLength, icmpv6Body, ipAt, linkLayerOption, type SolicitationError } from "./solicitation.ts"
+import { computeIcmpv6Checksum } from "./checksum.ts"
+import { toMulticastMac, getSolicitedNodeGroup } from "./groups.ts"
+import { headerLengthIpv6, ndpMessageTypes, nextHeaderIcmpv6, ndpOptionTypes } from "./iana.ts"
+import {
+  solicitationFixedLength,
+  extractIcmpv6Body,
+  readIpv6Address,
+  findLinkLayerOption,
+  type SolicitationError,
+} from "./solicitation.ts"
 
 export type NdpClaimError =
   | SolicitationError
-  | Truncated
+  | TruncatedError
   | { readonly kind: "ether-type"; readonly actual: number }
   /** A multicast advertisement must not have the Solicited flag (RFC 4861 §7.1.2). */
   | { readonly kind: "solicited-multicast" }
@@ -18,24 +24,25 @@ export type NdpClaimError =
  * Decodes and validates a Neighbor Advertisement into target address and MAC (RFC 4861 §7.1.2). Without the Target
  * Link-Layer Address option, the frame's source is used. Never throws.
  */
-export function decodeAdvertisementClaim(bytes: Uint8Array): Result<Claim, NdpClaimError> {
+export function decodeAdvertisementClaim(bytes: Uint8Array): Result<NeighborClaim, NdpClaimError> {
   const frame = decodeFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source, payload: packet } = frame.value
   if (etherType !== etherTypes.ipv6) return err({ kind: "ether-type", actual: etherType })
-  const body = icmpv6Body(packet)
+  const body = extractIcmpv6Body(packet)
   if (!body.ok) return body
   const message = body.value
   const [type = 0, code = 0] = message
-  if (type !== messageTypes.neighbourAdvertisement) return err({ kind: "type", actual: type })
+  if (type !== ndpMessageTypes.neighbourAdvertisement) return err({ kind: "type", actual: type })
   if (code !== 0) return err({ kind: "code", actual: code })
-  if (message.length < fixedLength) return err({ kind: "truncated", need: fixedLength, actual: message.length })
+  if (message.length < solicitationFixedLength)
+    return err({ kind: "truncated", need: solicitationFixedLength, actual: message.length })
   const destination = packet.subarray(24, headerLengthIpv6)
-  if (icmpv6Checksum(packet.subarray(8, 24), destination, message) !== 0) return err({ kind: "checksum" })
-  const option = linkLayerOption(message.subarray(fixedLength), options.targetLinkLayerAddress)
+  if (computeIcmpv6Checksum(packet.subarray(8, 24), destination, message) !== 0) return err({ kind: "checksum" })
+  const option = findLinkLayerOption(message.subarray(solicitationFixedLength), ndpOptionTypes.targetLinkLayerAddress)
   if (!option.ok) return option
-  const ip = ipAt(message.subarray(8, fixedLength))
-  if (familyOf(ip) === "ipv4") return err({ kind: "ipv4-mapped", address: ip })
+  const ip = readIpv6Address(message.subarray(8, solicitationFixedLength))
+  if (getIpFamily(ip) === "ipv4") return err({ kind: "ipv4-mapped", address: ip })
   if (ip.startsWith("ff")) return err({ kind: "multicast-target", target: ip })
   const solicited = ((message[4] ?? 0) & 0x40) !== 0
   if (solicited && destination[0] === 0xff) return err({ kind: "solicited-multicast" })
@@ -46,7 +53,7 @@ export function decodeAdvertisementClaim(bytes: Uint8Array): Result<Claim, NdpCl
  * Encodes a Neighbor Solicitation (RFC 4861 §4.3) to the solicited-node group, or unicast to `to` (§7.3.3). `senderIp`
  * is `::` for duplicate address detection (RFC 4862 §5.4.2).
  */
-export function solicitationFrame(request: {
+export function buildSolicitationFrame(request: {
   readonly mac: Uint8Array
   readonly senderIp: Ip
   readonly target: Ip
@@ -54,9 +61,9 @@ export function solicitationFrame(request: {
   /** A six-byte Nonce option (RFC 3971 §5.3.2). Other hosts ignore it. */
   readonly nonce?: Uint8Array
 }): Uint8Array {
-  const group = solicitedNodeGroup(request.target)
+  const group = getSolicitedNodeGroup(request.target)
   // RFC 4861 §4.3 forbids the source link-layer address option with an unspecified source.
-  const nonceOffset = fixedLength + (request.senderIp === "::" ? 0 : 8)
+  const nonceOffset = solicitationFixedLength + (request.senderIp === "::" ? 0 : 8)
   const messageLength = nonceOffset + (request.nonce === undefined ? 0 : 8)
   const packet = new Uint8Array(headerLengthIpv6 + messageLength)
   const view = new DataView(packet.buffer)
@@ -68,21 +75,21 @@ export function solicitationFrame(request: {
   packet.set(from, 8)
   packet.set(to, 24)
   const message = packet.subarray(headerLengthIpv6)
-  message[0] = messageTypes.neighbourSolicitation
+  message[0] = ndpMessageTypes.neighbourSolicitation
   message.set(ipToBytes(request.target), 8)
-  if (nonceOffset > fixedLength) {
-    message[fixedLength] = options.sourceLinkLayerAddress
-    message[fixedLength + 1] = 1
-    message.set(request.mac, fixedLength + 2)
+  if (nonceOffset > solicitationFixedLength) {
+    message[solicitationFixedLength] = ndpOptionTypes.sourceLinkLayerAddress
+    message[solicitationFixedLength + 1] = 1
+    message.set(request.mac, solicitationFixedLength + 2)
   }
   if (request.nonce !== undefined) {
-    message[nonceOffset] = options.nonce
+    message[nonceOffset] = ndpOptionTypes.nonce
     message[nonceOffset + 1] = 1
     message.set(request.nonce, nonceOffset + 2)
   }
-  view.setUint16(headerLengthIpv6 + 2, icmpv6Checksum(from, to, message))
+  view.setUint16(headerLengthIpv6 + 2, computeIcmpv6Checksum(from, to, message))
   return encodeFrame({
-    destination: request.to ?? groupMac(group),
+    destination: request.to ?? toMulticastMac(group),
     source: request.mac,
     etherType: etherTypes.ipv6,
     payload: packet,

@@ -1,13 +1,13 @@
 import { type ResponderTable, findDropReason } from "../ethernet/answers.ts"
-import { decodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
-import { isGroupMac, sameBytes } from "../ethernet/mac.ts"
+import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
+import { isGroupMac, areBytesEqual } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
-import { advertisementFrame, unsolicitedFrame } from "./advertisement.ts"
+import { buildAdvertisementFrame, buildUnsolicitedFrame } from "./advertisement.ts"
 import { decodeSolicitation, type Solicitation, type SolicitationError } from "./solicitation.ts"
 
 /** The reasons for not replying to a Neighbor Solicitation. */
 export type NdpDrop =
-  | { readonly reason: "malformed"; readonly error: SolicitationError | Truncated }
+  | { readonly reason: "malformed"; readonly error: SolicitationError | TruncatedError }
   | { readonly reason: "ether-type"; readonly actual: number }
   /** The source is this interface's MAC. */
   | { readonly reason: "own-frame" }
@@ -36,13 +36,13 @@ export type NdpVerdict =
  * §7.2.3, §7.2.4). Duplicate address detection is answered too. The source is the Service address, so that Neighbor
  * Unreachability Detection always sees the same peer. Never throws.
  */
-export function respond(request: Uint8Array, mac: Uint8Array, answers: ResponderTable): NdpVerdict {
+export function respondToNdp(request: Uint8Array, mac: Uint8Array, answers: ResponderTable): NdpVerdict {
   const frame = decodeFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
   if (etherType !== etherTypes.ipv6) return { decision: "drop", reason: "ether-type", actual: etherType }
-  if (sameBytes(source, mac)) return { decision: "drop", reason: "own-frame" }
-  if (!isGroupMac(destination) && !sameBytes(destination, mac)) {
+  if (areBytesEqual(source, mac)) return { decision: "drop", reason: "own-frame" }
+  if (!isGroupMac(destination) && !areBytesEqual(destination, mac)) {
     return { decision: "drop", reason: "ethernet-destination", destination }
   }
   const decoded = decodeSolicitation(payload)
@@ -54,15 +54,15 @@ export function respond(request: Uint8Array, mac: Uint8Array, answers: Responder
   }
   const senderMac = sourceLinkLayer ?? source
   if (isGroupMac(senderMac)) return { decision: "drop", reason: "group-sender", senderMac }
-  if (sameBytes(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
+  if (areBytesEqual(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
   const refused = findDropReason(answers, target)
   if (refused !== undefined) return { decision: "drop", reason: refused, target }
   return { decision: "reply", target, senderIp, senderMac, frame: answerFrame(solicitation, senderMac, mac) }
 }
 
 function answerFrame({ source, target }: Solicitation, senderMac: Uint8Array, mac: Uint8Array): Uint8Array {
-  if (source === "::") return unsolicitedFrame(mac, target)
-  return advertisementFrame(senderMac, {
+  if (source === "::") return buildUnsolicitedFrame(mac, target)
+  return buildAdvertisementFrame(senderMac, {
     source: target,
     destination: source,
     target,

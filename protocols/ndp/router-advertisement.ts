@@ -1,4 +1,4 @@
-import { messageTypes } from "./iana.ts"
+import { ndpMessageTypes } from "./iana.ts"
 
 /**
  * Encodes a 16-byte Router Advertisement with lifetime 0, so that no host uses this node as a default router (RFC 4861
@@ -7,6 +7,6 @@ import { messageTypes } from "./iana.ts"
  */
 export function encodeRouterAdvertisement(): Uint8Array {
   const message = new Uint8Array(16)
-  message[0] = messageTypes.routerAdvertisement
+  message[0] = ndpMessageTypes.routerAdvertisement
   return message
 }

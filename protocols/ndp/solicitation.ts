@@ -1,9 +1,9 @@
-import { headerLength, type Truncated } from "../ethernet/frame.ts"
-import { familyOf, type Ip, ipFromBytes } from "../ip.ts"
+import { ethernetHeaderLength, type TruncatedError } from "../ethernet/frame.ts"
+import { getIpFamily, type Ip, ipFromBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { icmpv6Checksum } from "./checksum.ts"
-import { solicitedNodeGroup } from "./groups.ts"
-import { headerLengthIpv6, messageTypes, nextHeaderIcmpv6, options } from "./iana.ts"
+import { computeIcmpv6Checksum } from "./checksum.ts"
+import { getSolicitedNodeGroup } from "./groups.ts"
+import { headerLengthIpv6, ndpMessageTypes, nextHeaderIcmpv6, ndpOptionTypes } from "./iana.ts"
 
 /** A Neighbor Solicitation (RFC 4861 §4.3). `source` is `::` for duplicate address detection (RFC 4862 §5.4.2). */
 export interface Solicitation {
@@ -15,7 +15,7 @@ export interface Solicitation {
 }
 
 export type SolicitationError =
-  | Truncated
+  | TruncatedError
   | { readonly kind: "ip-version"; readonly actual: number }
   | { readonly kind: "next-header"; readonly actual: number }
   | { readonly kind: "hop-limit"; readonly actual: number }
@@ -30,32 +30,33 @@ export type SolicitationError =
   | { readonly kind: "unspecified-source"; readonly rule: "destination" | "source-link-layer" }
 
 /** The length in bytes of a solicitation or advertisement without options. */
-export const fixedLength = 24
+export const solicitationFixedLength = 24
 const unspecified = "::" as Ip
 
 /** Decodes and validates an IPv6 packet with a Neighbor Solicitation (RFC 4861 §7.1.1). Never throws. */
 export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, SolicitationError> {
-  const body = icmpv6Body(packet)
+  const body = extractIcmpv6Body(packet)
   if (!body.ok) return body
   const [source, destination] = [packet.subarray(8, 24), packet.subarray(24, 40)]
   const message = body.value
   const [type = 0, code = 0] = message
-  if (type !== messageTypes.neighbourSolicitation) return err({ kind: "type", actual: type })
+  if (type !== ndpMessageTypes.neighbourSolicitation) return err({ kind: "type", actual: type })
   if (code !== 0) return err({ kind: "code", actual: code })
-  if (message.length < fixedLength) return err({ kind: "truncated", need: fixedLength, actual: message.length })
-  if (icmpv6Checksum(source, destination, message) !== 0) return err({ kind: "checksum" })
-  const option = linkLayerOption(message.subarray(fixedLength), options.sourceLinkLayerAddress)
+  if (message.length < solicitationFixedLength)
+    return err({ kind: "truncated", need: solicitationFixedLength, actual: message.length })
+  if (computeIcmpv6Checksum(source, destination, message) !== 0) return err({ kind: "checksum" })
+  const option = findLinkLayerOption(message.subarray(solicitationFixedLength), ndpOptionTypes.sourceLinkLayerAddress)
   if (!option.ok) return option
   return validate({
-    source: ipAt(source),
-    destination: ipAt(destination),
-    target: ipAt(message.subarray(8, fixedLength)),
+    source: readIpv6Address(source),
+    destination: readIpv6Address(destination),
+    target: readIpv6Address(message.subarray(8, solicitationFixedLength)),
     sourceLinkLayer: option.value,
   })
 }
 
 /** Returns the ICMPv6 message of an IPv6 packet. The hop limit must be 255 (RFC 4861 §7.1.1). */
-export function icmpv6Body(packet: Uint8Array): Result<Uint8Array, SolicitationError> {
+export function extractIcmpv6Body(packet: Uint8Array): Result<Uint8Array, SolicitationError> {
   if (packet.length < headerLengthIpv6) return err({ kind: "truncated", need: headerLengthIpv6, actual: packet.length })
   const view = new DataView(packet.buffer, packet.byteOffset, packet.byteLength)
   const version = view.getUint8(0) >> 4
@@ -69,12 +70,15 @@ export function icmpv6Body(packet: Uint8Array): Result<Uint8Array, SolicitationE
   return ok(packet.subarray(headerLengthIpv6, end))
 }
 
-/** Whether a frame with a valid solicitation has a nonce (RFC 3971 §5.3.2) as its second option, where `solicitationFrame` puts it. */
+/** Whether a frame with a valid solicitation has a nonce (RFC 3971 §5.3.2) as its second option, where `buildSolicitationFrame` puts it. */
 export const carriesNonce = (frame: Uint8Array): boolean =>
-  frame[headerLength + headerLengthIpv6 + fixedLength + 8] === options.nonce
+  frame[ethernetHeaderLength + headerLengthIpv6 + solicitationFixedLength + 8] === ndpOptionTypes.nonce
 
 /** Returns the MAC in the first option of this type, if any. Fails for an invalid option length (RFC 4861 §4.6). */
-export function linkLayerOption(bytes: Uint8Array, type: number): Result<Uint8Array | undefined, SolicitationError> {
+export function findLinkLayerOption(
+  bytes: Uint8Array,
+  type: number,
+): Result<Uint8Array | undefined, SolicitationError> {
   let found: Uint8Array | undefined
   for (let at = 0; at < bytes.length; ) {
     const length = (bytes[at + 1] ?? 0) * 8
@@ -88,15 +92,15 @@ export function linkLayerOption(bytes: Uint8Array, type: number): Result<Uint8Ar
 function validate(solicitation: Solicitation): Result<Solicitation, SolicitationError> {
   const { source, destination, target, sourceLinkLayer } = solicitation
   for (const address of [source, destination, target]) {
-    if (familyOf(address) === "ipv4") return err({ kind: "ipv4-mapped", address })
+    if (getIpFamily(address) === "ipv4") return err({ kind: "ipv4-mapped", address })
   }
   if (target.startsWith("ff")) return err({ kind: "multicast-target", target })
   if (source.startsWith("ff")) return err({ kind: "multicast-source", source })
   if (source === unspecified) {
-    if (destination !== solicitedNodeGroup(target)) return err({ kind: "unspecified-source", rule: "destination" })
+    if (destination !== getSolicitedNodeGroup(target)) return err({ kind: "unspecified-source", rule: "destination" })
     if (sourceLinkLayer !== undefined) return err({ kind: "unspecified-source", rule: "source-link-layer" })
   }
   return ok(solicitation)
 }
 
-export const ipAt = (bytes: Uint8Array): Ip => ipFromBytes(bytes) as Ip
+export const readIpv6Address = (bytes: Uint8Array): Ip => ipFromBytes(bytes) as Ip

@@ -21,7 +21,7 @@ function blockOf(type: number, bodyLength: number, fill: (view: DataView, bytes:
 }
 
 /** Encodes the Section Header Block that starts a file. */
-export const sectionHeader = (): Uint8Array =>
+export const encodeSectionHeader = (): Uint8Array =>
   blockOf(block.section, 16, (view) => {
     view.setUint32(0, 0x1a2b3c4d, true)
     view.setUint16(4, 1, true)
@@ -30,7 +30,7 @@ export const sectionHeader = (): Uint8Array =>
   })
 
 /** Encodes an Interface Description Block. Interfaces are numbered from 0 in the order of their blocks. */
-export function interfaceDescription(name: string, snapLength: number): Uint8Array {
+export function encodeInterfaceDescription(name: string, snapLength: number): Uint8Array {
   const text = new TextEncoder().encode(name)
   return blockOf(block.interface, 8 + 4 + padded(text.length) + 4, (view, bytes) => {
     view.setUint16(0, ethernet, true)

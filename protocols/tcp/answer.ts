@@ -1,7 +1,7 @@
-import { decodeFrame, etherTypes, type Truncated } from "../ethernet/frame.ts"
+import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
 import { type Ip, ipFromBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { flagBits, protocolNumbers, type TcpSegment, tcpHeaderLength } from "./packet.ts"
+import { tcpFlagBits, protocolNumbers, type TcpSegment, tcpHeaderLength } from "./packet.ts"
 
 /** The addresses and ports of a packet. */
 export type Flow = Pick<TcpSegment, "source" | "destination" | "sourcePort" | "destinationPort">
@@ -24,7 +24,7 @@ export type ProbeResponse =
     }
 
 export type ProbeResponseError =
-  | Truncated
+  | TruncatedError
   | { readonly kind: "ether-type"; readonly actual: number }
   | { readonly kind: "ip-version"; readonly actual: number }
   | { readonly kind: "header-length"; readonly actual: number }
@@ -65,9 +65,9 @@ export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, Pr
     destinationPort: view.getUint16(2),
     sequence: view.getUint32(4),
     acknowledgement: view.getUint32(8),
-    syn: (flags & flagBits.syn) !== 0,
-    ack: (flags & flagBits.ack) !== 0,
-    rst: (flags & flagBits.rst) !== 0,
+    syn: (flags & tcpFlagBits.syn) !== 0,
+    ack: (flags & tcpFlagBits.ack) !== 0,
+    rst: (flags & tcpFlagBits.rst) !== 0,
   }
   return ok({ kind: "segment", segment, mac })
 }

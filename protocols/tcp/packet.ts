@@ -1,6 +1,6 @@
-import { internetChecksum } from "../checksum.ts"
+import { computeInternetChecksum } from "../checksum.ts"
 import { encodeFrame, etherTypes } from "../ethernet/frame.ts"
-import { familyOf, type Ip, ipToBytes } from "../ip.ts"
+import { getIpFamily, type Ip, ipToBytes } from "../ip.ts"
 
 /** A TCP segment without options and data (RFC 9293 §3.1). */
 export interface TcpSegment {
@@ -16,7 +16,7 @@ export interface TcpSegment {
   readonly rst: boolean
 }
 
-export const flagBits = { syn: 2, rst: 4, ack: 16 } as const
+export const tcpFlagBits = { syn: 2, rst: 4, ack: 16 } as const
 export const protocolNumbers = { icmp: 1, tcp: 6, udp: 17, icmpv6: 58 } as const
 export const tcpHeaderLength = 20
 /** Routers with TTL security accept only this value (RFC 5082 §3). */
@@ -24,17 +24,17 @@ const hopLimit = 255
 const window = 64_240
 
 /** Encodes a TCP segment in an Ethernet frame. Both MACs are six bytes. */
-export function segmentFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment): Uint8Array {
+export function buildTcpFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment): Uint8Array {
   return ipFrame(to, from, segment, "tcp")
 }
 
 /** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
-export function emptyDatagramFrame(to: Uint8Array, from: Uint8Array, flow: TcpSegment): Uint8Array {
+export function buildEmptyUdpFrame(to: Uint8Array, from: Uint8Array, flow: TcpSegment): Uint8Array {
   return ipFrame(to, from, flow, "udp")
 }
 
 function ipFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment, protocol: "tcp" | "udp"): Uint8Array {
-  const isIpv6 = familyOf(segment.source) === "ipv6"
+  const isIpv6 = getIpFamily(segment.source) === "ipv6"
   const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
   const content = (protocol === "tcp" ? encodeTcp : encodeUdp)(segment, source, destination)
   const header = (isIpv6 ? headerIpv6 : headerIpv4)(source, destination, content.length, protocolNumbers[protocol])
@@ -53,10 +53,10 @@ function encodeTcp(segment: TcpSegment, source: Uint8Array, destination: Uint8Ar
   view.setUint32(8, segment.acknowledgement)
   view.setUint8(12, (tcpHeaderLength / 4) << 4)
   const { syn, ack, rst } = segment
-  view.setUint8(13, (syn ? flagBits.syn : 0) | (rst ? flagBits.rst : 0) | (ack ? flagBits.ack : 0))
+  view.setUint8(13, (syn ? tcpFlagBits.syn : 0) | (rst ? tcpFlagBits.rst : 0) | (ack ? tcpFlagBits.ack : 0))
   view.setUint16(14, window)
   const pseudoHeader = protocolNumbers.tcp + bytes.length
-  view.setUint16(16, internetChecksum(pseudoHeader, source, destination, bytes))
+  view.setUint16(16, computeInternetChecksum(pseudoHeader, source, destination, bytes))
   return bytes
 }
 
@@ -71,7 +71,7 @@ function encodeUdp(
   view.setUint16(2, destinationPort)
   view.setUint16(4, bytes.length)
   // Zero would mean that there is no checksum.
-  view.setUint16(6, internetChecksum(protocolNumbers.udp + bytes.length, source, destination, bytes) || 0xffff)
+  view.setUint16(6, computeInternetChecksum(protocolNumbers.udp + bytes.length, source, destination, bytes) || 0xffff)
   return bytes
 }
 
@@ -86,7 +86,7 @@ function headerIpv4(source: Uint8Array, destination: Uint8Array, length: number,
   view.setUint8(9, protocol)
   bytes.set(source, 12)
   bytes.set(destination, 16)
-  view.setUint16(10, internetChecksum(0, bytes))
+  view.setUint16(10, computeInternetChecksum(0, bytes))
   return bytes
 }
 

@@ -1,4 +1,4 @@
-import { type Fabric, type SimulatedHost, networkFailure } from "./network.ts"
+import { type Fabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { SimulatedSegments } from "./segment.ts"
 import type {
@@ -33,16 +33,16 @@ export class SimulatedDatagrams {
       open: (at, on) => {
         const key = `${host.name} ${at.address} ${at.port} ${at.interface ?? ""}`
         if (this.#fabric.sourceOf(host, at.address) === undefined && !isAny(at.address))
-          return networkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
+          return toNetworkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
         if (this.#sockets.get(key)?.process.dead === false)
-          return networkFailure("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
+          return toNetworkFailure("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
         const socket: Socket = { host, process: host.process, at, on }
         this.#sockets.set(key, socket)
         const isOpen = () => this.#sockets.get(key) === socket && !socket.process.dead
         const value: DatagramSocket = {
           send: (bytes, to) => {
             const source = this.#fabric.sourceOf(host, at.address, to.address)
-            if (!isOpen() || source === undefined) return networkFailure("ENETUNREACH", `no route to ${to.address}`)
+            if (!isOpen() || source === undefined) return toNetworkFailure("ENETUNREACH", `no route to ${to.address}`)
             this.#send(socket, bytes.slice(), { address: source, port: at.port }, to)
             return { ok: true, value: undefined }
           },

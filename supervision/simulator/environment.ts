@@ -6,7 +6,7 @@ import { SimulatedTcp } from "./tcp.ts"
 import { SimulatedUdp } from "./udp.ts"
 import type { Environment } from "../environment.ts"
 
-export type { NetworkConditions, NetworkControl, Plane } from "./network.ts"
+export type { NetworkConditions, NetworkControl, TrafficKind } from "./network.ts"
 export type { SimulatedInterface } from "./segment.ts"
 
 export interface HostOptions {

@@ -21,12 +21,12 @@ export interface SimulatedHost {
 }
 
 /** A class of traffic that can be partitioned separately: UDP and TCP, or raw Ethernet frames. */
-export type Plane = "sockets" | "frames"
+export type TrafficKind = "sockets" | "frames"
 
 /** Injects host and network failures. */
 export interface NetworkControl {
   /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
-  partition(a: string, b?: string, plane?: Plane): void
+  partition(a: string, b?: string, plane?: TrafficKind): void
   /** Ends the matching partitions, or all of them if no host is named. */
   heal(a?: string, b?: string): void
   shape(conditions: Partial<NetworkConditions>): void
@@ -52,7 +52,7 @@ export class Fabric {
   readonly hosts = new Map<string, SimulatedHost>()
   conditions: NetworkConditions
   readonly #byAddress = new Map<string, SimulatedHost>()
-  readonly #cuts: Readonly<Record<Plane, Set<string>>> = { sockets: new Set(), frames: new Set() }
+  readonly #cuts: Readonly<Record<TrafficKind, Set<string>>> = { sockets: new Set(), frames: new Set() }
   readonly #losses = new Map<string, number>()
 
   constructor(schedule: SimulationScheduler, conditions: NetworkConditions) {
@@ -102,7 +102,7 @@ export class Fabric {
     return host.addresses.find((address) => isIPv6(address) === version)
   }
 
-  cut(a: string, b: string | undefined, plane: Plane | undefined): void {
+  cut(a: string, b: string | undefined, plane: TrafficKind | undefined): void {
     for (const each of planes) if (plane === undefined || plane === each) this.#cuts[each].add(pair(a, b ?? "*"))
   }
 
@@ -119,7 +119,7 @@ export class Fabric {
     else this.#losses.delete(`${from}>${to}`)
   }
 
-  reaches(a: SimulatedHost, b: SimulatedHost, plane: Plane): boolean {
+  reaches(a: SimulatedHost, b: SimulatedHost, plane: TrafficKind): boolean {
     if (a === b) return true
     if (this.#losses.get(`${a.name}>${b.name}`) === 1) return false
     const cuts = this.#cuts[plane]
@@ -144,12 +144,12 @@ export class Fabric {
   }
 }
 
-const planes: readonly Plane[] = ["sockets", "frames"]
+const planes: readonly TrafficKind[] = ["sockets", "frames"]
 
 function pair(a: string, b: string): string {
   return a < b ? `${a}|${b}` : `${b}|${a}`
 }
 
-export function networkFailure(code: string, message: string): { readonly ok: false; readonly error: NetworkError } {
+export function toNetworkFailure(code: string, message: string): { readonly ok: false; readonly error: NetworkError } {
   return { ok: false, error: { code, message } }
 }

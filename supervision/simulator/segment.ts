@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net"
-import { type Fabric, type SimulatedHost, networkFailure } from "./network.ts"
+import { type Fabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { Cancel, NetworkInterface, PacketFilter, PacketHandlers, PacketPort } from "../environment.ts"
 
@@ -70,14 +70,14 @@ export class SimulatedSegments {
       open: (at, on) => {
         const nic = nics().find(({ index }) => index === at.interfaceIndex)
         if (nic === undefined)
-          return networkFailure("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
+          return toNetworkFailure("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
         const socket: Socket = { nic, process: host.process, filter: at.frames, on, groups: new Set() }
         this.#sockets.add(socket)
         return {
           ok: true,
           value: {
             send: (frame) => {
-              if (!nic.up) return networkFailure("ENETDOWN", `${nic.name} is down`)
+              if (!nic.up) return toNetworkFailure("ENETDOWN", `${nic.name} is down`)
               if (this.#sockets.has(socket)) this.#send(nic, frame.slice())
               return { ok: true, value: undefined }
             },

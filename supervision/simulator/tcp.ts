@@ -1,4 +1,4 @@
-import { type Fabric, type SimulatedHost, networkFailure } from "./network.ts"
+import { type Fabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { Endpoint, ListenHandlers, Network, NetworkError, TcpConnection, TcpHandlers } from "../environment.ts"
 
@@ -24,12 +24,12 @@ export class SimulatedTcp {
   listen(host: SimulatedHost): Network["listenTcp"] {
     return (at, on) => {
       if (this.#fabric.sourceOf(host, at.address) === undefined)
-        return Promise.resolve(networkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`))
+        return Promise.resolve(toNetworkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`))
       const local: Endpoint = { address: at.address, port: at.port === 0 ? host.nextPort++ : at.port }
       const key = `${host.name} ${local.address} ${local.port}`
       const before = this.#listeners.get(key)
       if (before !== undefined && !before.process.dead)
-        return Promise.resolve(networkFailure("EADDRINUSE", `TCP ${local.address} port ${local.port} is in use`))
+        return Promise.resolve(toNetworkFailure("EADDRINUSE", `TCP ${local.address} port ${local.port} is in use`))
       const listener: Listener = { host, process: host.process, on }
       this.#listeners.set(key, listener)
       const close = () => {

@@ -1,4 +1,4 @@
-import { type Fabric, type SimulatedHost, networkFailure } from "./network.ts"
+import { type Fabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { Endpoint, Network, UdpHandlers, UdpPort } from "../environment.ts"
 
@@ -22,11 +22,11 @@ export class SimulatedUdp {
       const port = at.port === 0 ? host.nextPort++ : at.port
       const local: Endpoint = { address: at.address, port }
       if (this.#fabric.sourceOf(host, at.address) === undefined)
-        return Promise.resolve(networkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`))
+        return Promise.resolve(toNetworkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`))
       const key = `${host.name} ${local.address} ${port}`
       const before = this.#sockets.get(key)
       if (before !== undefined && !before.process.dead)
-        return Promise.resolve(networkFailure("EADDRINUSE", `UDP ${local.address} port ${port} is in use`))
+        return Promise.resolve(toNetworkFailure("EADDRINUSE", `UDP ${local.address} port ${port} is in use`))
       const socket: Socket = { host, process: host.process, on }
       this.#sockets.set(key, socket)
       const isOpen = () => this.#sockets.get(key) === socket && !socket.process.dead

@@ -1,11 +1,11 @@
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 import { curl } from "../../lab/client.ts"
-import type { Layout } from "../../lab/layout.ts"
+import type { LabLayout } from "../../lab/layout.ts"
 import { until } from "../../lab/wait.ts"
 
 /** Returns the node that serves each address with the client's current neighbor cache, or "none". */
-export function servingNodes(layout: Layout, ips: readonly string[]): Promise<string[]> {
+export function servingNodes(layout: LabLayout, ips: readonly string[]): Promise<string[]> {
   return Promise.all(ips.map(async (ip) => /^node-\d+/.exec((await curl(layout, ip, 3)).text)?.[0] ?? "none"))
 }
 
@@ -19,7 +19,7 @@ const recoveryReplies = 100
  * @throws if an address does not answer within 30 seconds.
  */
 export async function measureOutageMs(
-  layout: Layout,
+  layout: LabLayout,
   ips: readonly string[],
   disturb: () => Promise<unknown>,
 ): Promise<number> {

@@ -1,9 +1,9 @@
 // `troupe diagnose` with a VLAN on which the nodes have no address, and with a BGP session in a VRF.
 import fs from "node:fs"
 import test from "ava"
-import { addService, speakersAgree } from "../../lab/actions.ts"
+import { addService, waitForSpeakersToAgree } from "../../lab/actions.ts"
 import { type Lab, startLab } from "../../lab/lab.ts"
-import { layout as layoutOf, nodeAs, routerAs } from "../../lab/layout.ts"
+import { createLabLayout as layoutOf, nodeAsn, routerAsn } from "../../lab/layout.ts"
 import { until } from "../../lab/wait.ts"
 import { bgp, layer2, peer, pool } from "../e2e/diagnose/broken-services.ts"
 import { diagnoseLab } from "../e2e/diagnose/diagnose-lab.ts"
@@ -17,7 +17,7 @@ let lab: Lab
 test.before(async () => {
   lab = await startLab(layout, { report: () => {} })
   await shell(layout.switch, "modprobe -a 8021q vrf")
-  await speakersAgree(lab)
+  await waitForSpeakersToAgree(lab)
 })
 test.after.always(() => lab?.stop())
 
@@ -52,12 +52,12 @@ test.serial(
       )
     const neighbors = nodes.map(
       (_, i) =>
-        `protocol bgp red${i} { local as ${routerAs}; neighbor 10.200.0.1${i} as ${nodeAs}; passive on; password "right"; ipv4 { import all; export none; }; }\n`,
+        `protocol bgp red${i} { local as ${routerAsn}; neighbor 10.200.0.1${i} as ${nodeAsn}; passive on; password "right"; ipv4 { import all; export none; }; }\n`,
     )
     fs.appendFileSync(`${directory}/bird.conf`, neighbors.join(""))
     await shell(router, `birdc -s ${directory}/bird.ctl configure`)
     const withPassword = (password: string) =>
-      peer("red", { peerASN: routerAs, peerAddress: "10.200.0.1", vrf: "red", password })
+      peer("red", { peerASN: routerAsn, peerAddress: "10.200.0.1", vrf: "red", password })
     const untilNextHops = (count: number) =>
       until(
         `${count} next hops`,

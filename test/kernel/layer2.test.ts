@@ -2,11 +2,11 @@
 import fs from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import test, { type ExecutionContext } from "ava"
-import { addDualStackService, speakersAgree } from "../../lab/actions.ts"
-import { hostOf, type Lab, startLab } from "../../lab/lab.ts"
-import { type Host, layout as layoutOf } from "../../lab/layout.ts"
-import { sysctl } from "../../lab/network.ts"
-import { layer2Pool } from "../../lab/objects.ts"
+import { addDualStackService, waitForSpeakersToAgree } from "../../lab/actions.ts"
+import { getNodeHost, type Lab, startLab } from "../../lab/lab.ts"
+import { type Host, createLabLayout as layoutOf } from "../../lab/layout.ts"
+import { setSysctls } from "../../lab/network.ts"
+import { buildLayer2Pool } from "../../lab/objects.ts"
 import { until } from "../../lab/wait.ts"
 import { measureOutageMs, servingNodes } from "./client.ts"
 import { addVlan, bondNodes, cards, raiseVlan, setCables, shell, vlanPool } from "./wiring.ts"
@@ -29,12 +29,12 @@ test.before(async () => {
   lab = await startLab(layout, { report: () => {} })
   // Linux's defaults. The lab's client would repair a stale neighbor entry within two seconds.
   for (const family of ["ipv4", "ipv6"])
-    await sysctl(layout.client, {
+    await setSysctls(layout.client, {
       [`net.${family}.neigh.eth0.base_reachable_time_ms`]: 30_000,
       [`net.${family}.neigh.eth0.delay_first_probe_time`]: 5,
       [`net.${family}.neigh.eth0.retrans_time_ms`]: 1_000,
     })
-  await speakersAgree(lab)
+  await waitForSpeakersToAgree(lab)
   web = await addService("web", ["192.0.2.200/32", "2001:db8:1::200/128"], "eth0")
 })
 test.after.always(() => lab?.stop())
@@ -46,14 +46,14 @@ test.afterEach.always((t) => {
 
 async function addService(name: string, pool: readonly string[], device: string): Promise<Service> {
   const spec = { ipAddressPools: [name], interfaces: [device] }
-  for (const object of layer2Pool(name, pool))
+  for (const object of buildLayer2Pool(name, pool))
     await lab.kube.apply(object.kind === "L2Advertisement" ? { ...object, spec } : object)
   const { ipv4, ipv6 } = await addDualStackService(lab, name, name)
   await sleep(announcementsMs)
   const leader = await until(`an answer from ${ipv4}`, 30_000, async () =>
     (await servingNodes(layout, [ipv4])).find((node) => node !== "none"),
   )
-  return { ips: [ipv4, ipv6], leader: hostOf(layout, leader) }
+  return { ips: [ipv4, ipv6], leader: getNodeHost(layout, leader) }
 }
 
 /** Waits until the client's cache points to the leader, without flushing it. */
@@ -63,7 +63,7 @@ function awaitLeader({ ips, leader }: Service, timeoutMs: number): Promise<boole
 }
 
 async function awaitSteadyState(service: Service): Promise<void> {
-  await speakersAgree(lab)
+  await waitForSpeakersToAgree(lab)
   await awaitLeader(service, 60_000)
   await sleep(announcementsMs)
 }
@@ -100,7 +100,7 @@ test.serial("kube-ipvs0: only the leader answers for an address that every node 
       `ip link add kube-ipvs0 type dummy; for ip in ${web.ips.join(" ")}; do ip addr add $ip dev kube-ipvs0; done`,
     )
     // kube-proxy's strictARP. The lab has set arp_ignore.
-    await sysctl(node, { "net.ipv4.conf.all.arp_announce": 2 })
+    await setSysctls(node, { "net.ipv4.conf.all.arp_announce": 2 })
     t.teardown(() => shell(node, "ip link del kube-ipvs0").then(() => {}))
   }
   const mac = await shell(web.leader, "cat /sys/class/net/eth0/address")

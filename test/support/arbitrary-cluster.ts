@@ -1,6 +1,6 @@
 import fc from "fast-check"
 import type { ServiceFacts } from "../../config/facts.ts"
-import { compile } from "../../config/compile.ts"
+import { compileConfiguration } from "../../config/compile.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { nothing } from "./configuration.ts"
 import { type PoolSpecs, poolFactsOf } from "./pools.ts"
@@ -28,7 +28,7 @@ export const arbitraryPools: fc.Arbitrary<PoolSpecs> = fc
       ]),
     ),
   )
-  .filter((specs) => compile({ ...nothing, pools: poolFactsOf(specs) }).ok)
+  .filter((specs) => compileConfiguration({ ...nothing, pools: poolFactsOf(specs) }).ok)
 
 export const serviceKeys = ["x/1", "x/2", "y/1", "y/2", "y/3"]
 

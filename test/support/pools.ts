@@ -1,4 +1,4 @@
-import { compile } from "../../config/compile.ts"
+import { compileConfiguration } from "../../config/compile.ts"
 import type { IPAddressPoolSpec } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { nothing, poolNamed } from "./configuration.ts"
@@ -13,7 +13,7 @@ export const poolFactsOf = (specs: PoolSpecs) =>
 
 /** Compiles the specs, and returns the pools by name. */
 export function poolsOf(specs: PoolSpecs): ReadonlyMap<string, Pool> {
-  const result = compile({ ...nothing, pools: poolFactsOf(specs) })
+  const result = compileConfiguration({ ...nothing, pools: poolFactsOf(specs) })
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value.pools
 }

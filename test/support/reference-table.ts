@@ -1,8 +1,8 @@
 import type { AllocationTable, AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { boundsOf } from "../../protocols/ip-range.ts"
-import { type Family, familyOf, type Ip, ipFromNumber } from "../../protocols/ip.ts"
+import { getPrefixBounds } from "../../protocols/ip-range.ts"
+import { type Family, getIpFamily, type Ip, ipFromNumber } from "../../protocols/ip.ts"
 
 interface Entry {
   readonly pool: string
@@ -51,7 +51,7 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
   }
 
   usable(pool: Pool, ip: Ip): boolean {
-    return this.#walk(pool, familyOf(ip)).includes(ip)
+    return this.#walk(pool, getIpFamily(ip)).includes(ip)
   }
 
   may(terms: SharingTerms, ip: Ip): boolean {
@@ -75,7 +75,7 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     const all: Ip[] = []
     for (const block of pool.blocks) {
       if (block.family !== family) continue
-      const { first, last } = boundsOf(block)
+      const { first, last } = getPrefixBounds(block)
       for (let n = first; n <= last; n++) all.push(ipFromNumber(n, family))
     }
     return all.filter((ip) => !pool.avoidBuggyIPs || !/\.(0|255)$/.test(ip))

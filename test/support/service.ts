@@ -1,5 +1,5 @@
 import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
-import type { ServiceOutcome } from "../../decisions/allocation/outcome.ts"
+import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 
 /** Returns a LoadBalancer Service, by default single-stack IPv4. */
@@ -36,7 +36,7 @@ export const holding = (...addresses: string[]): Pick<ServiceFacts, "ingress"> =
 })
 
 /** Returns the Service after the decision has been written. */
-export function asWritten(facts: ServiceFacts, decision: ServiceOutcome): ServiceFacts {
+export function asWritten(facts: ServiceFacts, decision: AllocationOutcome): ServiceFacts {
   const desired = buildDesiredStatus(facts, facts, decision, false)
   return desired === undefined ? facts : applyPendingWrite(facts, { desired })
 }

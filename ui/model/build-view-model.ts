@@ -1,23 +1,23 @@
-import { addressAssigned } from "../../decisions/allocation/condition.ts"
+import { addressAssignedConditionType } from "../../decisions/allocation/condition.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { describeIneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
-import { type ClusterFacts, clusterFacts } from "../../admin/manifests/facts.ts"
-import { objectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { type ClusterFacts, buildClusterFacts } from "../../admin/manifests/facts.ts"
+import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
-import { isUp, sessionStateIn } from "../../admin/status/session-states.ts"
+import { isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import { parseSilentNodeReport } from "../../kubernetes/client/silent-node-reports.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { bitsOf, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
+import { getAddressBits, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Layer2Announcer } from "./takeovers.ts"
 import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
-import { poolModels } from "./pools.ts"
+import { buildPoolModels } from "./pools.ts"
 import { assessHealth } from "./health.ts"
-import { ingressAddresses } from "../../admin/connect/select-services.ts"
+import { getIngressAddresses } from "../../admin/connect/select-services.ts"
 
 export interface ViewModelOptions {
   readonly cluster: string
@@ -40,7 +40,7 @@ export interface ViewModelOptions {
 /** Builds the view model from the cluster's objects. Unchanged Services and pools keep their identity between calls. */
 export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
-  const kinds = Map.groupBy(objects.values(), ({ kind }) => textOf(kind))
+  const kinds = Map.groupBy(objects.values(), ({ kind }) => asString(kind))
   const of = (kind: string) => kinds.get(kind) ?? []
   // Services and their statuses are left out: they are many, and the configuration does not depend on them.
   const configuring = [
@@ -49,7 +49,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
   ]
   const configuration = configuring.flatMap(of)
-  const facts = clusterFacts(objectSet(configuration, installNamespace), installNamespace)
+  const facts = buildClusterFacts(createObjectSet(configuration, installNamespace), installNamespace)
   const silent = silentIn(of("SilentNodeReport"), atMs)
   const isMissing = (kind: string) => readErrors.has(kind) && of(kind).length === 0
   const speakers = readinessOf(of("Pod"), "speaker")
@@ -83,7 +83,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     atMs,
     ...parts,
     pools: cachedPools(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
-      poolModels(facts.configuration, all),
+      buildPoolModels(facts.configuration, all),
     ),
     health: assessHealth({
       ...parts,
@@ -92,7 +92,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
           ? undefined
           : [...readinessOf(of("Pod"), "controller").values()].includes(true),
       configurationErrors: of("ConfigurationState").flatMap(
-        (one) => textOf(objectAt(one, "status")["errorSummary"]) || [],
+        (one) => asString(getObjectAt(one, "status")["errorSummary"]) || [],
       ),
       readErrors: [...readErrors.values()],
     }),
@@ -180,12 +180,12 @@ function silentIn(reports: readonly JsonObject[], atMs: number): ReadonlySet<str
 const segmentOf = (addresses: readonly Ip[], subnets: readonly string[]): string | undefined =>
   subnets.find((text) => {
     const subnet = parsePrefix(text)
-    if (subnet === undefined || subnet.length === bitsOf(subnet.family)) return false
+    if (subnet === undefined || subnet.length === getAddressBits(subnet.family)) return false
     return addresses.some((ip) => prefixContains(subnet, ip))
   })
 
 const conditionOf = (object: JsonObject, wanted: string): JsonObject | undefined =>
-  listOf(objectAt(object, "status")["conditions"])
+  asArray(getObjectAt(object, "status")["conditions"])
     .filter(isObject)
     .find(({ type }) => type === wanted)
 
@@ -210,19 +210,20 @@ const fieldCache = new WeakMap<JsonObject, ServiceFields>()
 function fieldsOf(object: JsonObject): ServiceFields {
   const before = fieldCache.get(object)
   if (before !== undefined) return before
-  const { namespace, name, annotations, creationTimestamp } = objectAt(object, "metadata")
-  const { type, loadBalancerClass, ports } = objectAt(object, "spec")
+  const { namespace, name, annotations, creationTimestamp } = getObjectAt(object, "metadata")
+  const { type, loadBalancerClass, ports } = getObjectAt(object, "spec")
   const fields = omitUndefined<ServiceFields>({
     isLoadBalancer: type === "LoadBalancer",
-    loadBalancerClass: textOf(loadBalancerClass),
-    key: `${textOf(namespace)}/${textOf(name)}`,
-    addresses: ingressAddresses(object),
-    ports: listOf(ports)
+    loadBalancerClass: asString(loadBalancerClass),
+    key: `${asString(namespace)}/${asString(name)}`,
+    addresses: getIngressAddresses(object),
+    ports: asArray(ports)
       .filter(isObject)
-      .map(({ port, protocol }) => `${Number(port)}/${textOf(protocol) || "TCP"}`),
-    createdMs: Date.parse(textOf(creationTimestamp)) || undefined,
-    pool: textOf(objectAt(annotations)[poolAnnotation]) || undefined,
-    pendingReason: textOf(conditionOf(object, addressAssigned)?.["message"]) || "no address assigned yet",
+      .map(({ port, protocol }) => `${Number(port)}/${asString(protocol) || "TCP"}`),
+    createdMs: Date.parse(asString(creationTimestamp)) || undefined,
+    pool: asString(getObjectAt(annotations)[poolAnnotation]) || undefined,
+    pendingReason:
+      asString(conditionOf(object, addressAssignedConditionType)?.["message"]) || "no address assigned yet",
   })
   fieldCache.set(object, fields)
   return fields
@@ -315,9 +316,9 @@ const routerModels = ({ configuration: { peers } }: ClusterFacts): readonly Rout
     .sort(byName(({ name }) => name))
 
 function sessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): SessionModel {
-  const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = sessionStateIn(object)
+  const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseSessionState(object)
   const runs = mayRun(node)
-  const up = runs && isUp(bgpStatus)
+  const up = runs && isSessionUp(bgpStatus)
   const sinceMs = Date.parse(establishedSince)
   return omitUndefined({
     node,

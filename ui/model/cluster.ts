@@ -1,16 +1,16 @@
-import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
-import { keyOfId, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
+import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
 import type { ClusterSelection } from "../../admin/connect/cluster.ts"
 import { findDaemons, type FoundDaemons } from "../../admin/connect/daemons.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { type JsonObject, objectAt, textOf } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { Takeovers } from "./takeovers.ts"
 import { watchObjects } from "./follow.ts"
 import { followHistory, type FollowedHistory } from "./history.ts"
 import type { ViewModel } from "./view-model.ts"
 import { buildViewModel } from "./build-view-model.ts"
-import { labTitle } from "../../admin/connect/local-labs.ts"
-import { ingressAddresses, type ServiceScope, scopeFilter } from "../../admin/connect/select-services.ts"
+import { formatLabTitle } from "../../admin/connect/local-labs.ts"
+import { getIngressAddresses, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
 
 export interface FollowOptions {
   readonly place: ClusterSelection
@@ -41,20 +41,20 @@ export function followCluster(
   { place, scope, installNamespace, lbClass }: FollowOptions,
   changed: () => void,
 ): FollowedCluster {
-  const name = place.lab === undefined ? cluster.context || cluster.server : labTitle(place.lab)
+  const name = place.lab === undefined ? cluster.context || cluster.server : formatLabTitle(place.lab)
   const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
   const title = [name, ...filters].join(" ")
   const fixed = {
     cluster: title,
     installNamespace,
     isLab: place.lab !== undefined,
-    ...(filters.length > 0 && { isInScope: scopeFilter(scope) }),
+    ...(filters.length > 0 && { isInScope: createScopeFilter(scope) }),
   }
   const takeovers = new Takeovers(changed)
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
     if (object?.["kind"] === "ServiceL2Status") takeovers.written(addressesOf(objects, object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")
-      takeovers.deleted(addressesOf(objects, before), textOf(objectAt(before, "status")["node"]))
+      takeovers.deleted(addressesOf(objects, before), asString(getObjectAt(before, "status")["node"]))
     changed()
   })
   const { objects, complete } = followed
@@ -68,7 +68,7 @@ export function followCluster(
     objects,
     complete,
     model() {
-      const loadBalancerClass = lbClass ?? loadBalancerClassIn(objects.values(), installNamespace)
+      const loadBalancerClass = lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
       const facts = { ...fixed, loadBalancerClass, atMs: Date.now(), readErrors: followed.readErrors() }
       return buildViewModel(objects, { ...facts, answering: takeovers.answering, subnets: past.subnets })
     },
@@ -83,7 +83,7 @@ export function followCluster(
 
 /** Returns the addresses of the Service that a status object refers to. */
 function addressesOf(objects: ObjectSet, status: JsonObject): readonly string[] {
-  const { serviceNamespace, serviceName } = objectAt(status, "status")
-  const id = { kind: "Service", namespace: textOf(serviceNamespace), name: textOf(serviceName) }
-  return ingressAddresses(objects.get(keyOfId(id)))
+  const { serviceNamespace, serviceName } = getObjectAt(status, "status")
+  const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }
+  return getIngressAddresses(objects.get(toObjectKey(id)))
 }

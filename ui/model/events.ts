@@ -1,7 +1,7 @@
-import type { SourcedEntry } from "../../actors/history/merge.ts"
-import { describeEntry, sourceNameOf } from "../../actors/history/describe.ts"
+import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
+import { describeHistoryEntry, formatEntrySource } from "../../actors/history/describe.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { list, plural } from "../../diagnosis/words.ts"
+import { formatList, pluralize } from "../../diagnosis/words.ts"
 import type { TimelineEvent } from "./view-model.ts"
 
 /** Entries of the same kind within this time are one event. */
@@ -9,14 +9,14 @@ const groupWithinMs = 2_000
 const maxDetails = 50
 
 /** Entry kinds by severity. All other kinds are neutral. */
-const good = new Set<SourcedEntry["type"]>([
+const good = new Set<SourcedHistoryEntry["type"]>([
   "address-assigned",
   "announcement-started",
   "session-up",
   "path-up",
   "configuration-adopted",
 ])
-const bad = new Set<SourcedEntry["type"]>([
+const bad = new Set<SourcedHistoryEntry["type"]>([
   "address-refused",
   "conflict",
   "split-brain",
@@ -26,10 +26,10 @@ const bad = new Set<SourcedEntry["type"]>([
   "actor-crashed",
 ])
 
-type Group = [SourcedEntry, ...SourcedEntry[]]
+type Group = [SourcedHistoryEntry, ...SourcedHistoryEntry[]]
 
 /** Turns history entries into events, both oldest first. A fail-over is one event, however many addresses and nodes it involves. */
-export function toEvents(entries: readonly SourcedEntry[]): readonly TimelineEvent[] {
+export function toTimelineEvents(entries: readonly SourcedHistoryEntry[]): readonly TimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()
   for (const entry of entries) {
@@ -65,20 +65,20 @@ function toEvent(group: Group): TimelineEvent {
   })
 }
 
-const describe = (entry: SourcedEntry): string => `${sourceNameOf(entry)} ${describeEntry(entry)}`
+const describe = (entry: SourcedHistoryEntry): string => `${formatEntrySource(entry)} ${describeHistoryEntry(entry)}`
 
 function describeGroup(group: Group): string {
   const [first] = group
-  const names = [...new Set(group.map(sourceNameOf))].sort()
+  const names = [...new Set(group.map(formatEntrySource))].sort()
   const sources =
-    names.length < 3 ? list(names) : plural(names.length, names.includes("controller") ? "daemon" : "node")
+    names.length < 3 ? formatList(names) : pluralize(names.length, names.includes("controller") ? "daemon" : "node")
   const ips = [...new Set(group.flatMap((entry) => ("ips" in entry ? entry.ips : [])))]
   const addresses = ips.length === 1 ? ips.join() : `${ips.length} addresses`
   const keys = [...new Set(group.flatMap((entry) => ("service" in entry ? entry.service : [])))]
-  const services = keys.length === 1 ? keys.join() : plural(keys.length, "Service")
+  const services = keys.length === 1 ? keys.join() : pluralize(keys.length, "Service")
   const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
   const peer = "peer" in first ? first.peer : ""
-  const texts: Partial<Record<SourcedEntry["type"], string>> = {
+  const texts: Partial<Record<SourcedHistoryEntry["type"], string>> = {
     "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
     "handed-back": `${sources} returned ${addresses}`,
     "handed-over": `${sources} handed over ${addresses}`,

@@ -1,12 +1,12 @@
-import { collectionsFor } from "../../admin/manifests/cluster.ts"
-import { keyOfId, type ObjectSet } from "../../admin/manifests/objects.ts"
-import { reportedStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { selectCollections } from "../../admin/manifests/cluster.ts"
+import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { metallbCollection, silentNodeCollection } from "../../kubernetes/client/collections.ts"
 import { type Feed, startFeed } from "../../kubernetes/client/feed.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { noLog } from "../../kubernetes/client/log.ts"
-import { realTime } from "../../kubernetes/client/time.ts"
+import { systemClock } from "../../kubernetes/client/time.ts"
 
 /** The objects of a cluster, kept up to date by watches. */
 export interface WatchedObjects {
@@ -29,16 +29,16 @@ export function watchObjects(
 ): WatchedObjects {
   const objects = new Map<string, JsonObject>()
 
-  const { essential, useful } = collectionsFor(installNamespace, "everything")
+  const { essential, useful } = selectCollections(installNamespace, "everything")
   const reports = [
-    ...reportedStatusCollections(installNamespace),
+    ...listStatusCollections(installNamespace),
     silentNodeCollection(installNamespace),
     metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
   ]
   const feeds = [...essential, ...useful, ...reports].map((collection) => {
     const { apiVersion, kind } = collection
     const keep = (object: JsonObject): JsonObject => ({ ...object, apiVersion, kind })
-    const feed = startFeed({ cluster, collection, keep, log: noLog, time: realTime })
+    const feed = startFeed({ cluster, collection, keep, log: noLog, time: systemClock })
     feed.listen({
       changed(key, object) {
         const id = idOf(kind, key)
@@ -73,7 +73,7 @@ export function watchObjects(
 /** Converts a watch key (`namespace/name` or `name`) to the key of an `ObjectSet`. */
 function idOf(kind: string, key: string): string {
   const [name = "", namespace = ""] = key.split("/").reverse()
-  return keyOfId({ kind, namespace, name })
+  return toObjectKey({ kind, namespace, name })
 }
 
 function readErrorOf({ connection, listed }: Feed<JsonObject>): readonly string[] {

@@ -1,4 +1,4 @@
-import type { SourcedEntry } from "../../actors/history/merge.ts"
+import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import { parseAddressRange } from "../../config/pools.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
@@ -13,7 +13,7 @@ const minHistoryMs = 86_400_000
  */
 export function estimateFullInMs(
   { ranges }: Pick<PoolModel, "ranges">,
-  entries: readonly SourcedEntry[],
+  entries: readonly SourcedHistoryEntry[],
   nowMs: number,
 ): number | undefined {
   const pastMs = nowMs - (entries[0]?.atMs ?? nowMs)
@@ -27,7 +27,7 @@ export function estimateFullInMs(
 }
 
 /** Returns assignments minus releases in the range. */
-function growthOf({ text }: RangeModel, entries: readonly SourcedEntry[]): number {
+function growthOf({ text }: RangeModel, entries: readonly SourcedHistoryEntry[]): number {
   const blocks = parseAddressRange(text)
   if (!blocks.ok) return 0
   let growth = 0

@@ -1,5 +1,5 @@
-import { type Check, summarize } from "../../diagnosis/summary.ts"
-import { list, plural } from "../../diagnosis/words.ts"
+import { type Check, summarizeChecks } from "../../diagnosis/summary.ts"
+import { formatList, pluralize } from "../../diagnosis/words.ts"
 import type { Health, HealthItem, NodeModel, ViewModel } from "./view-model.ts"
 
 export interface HealthInput extends Pick<ViewModel, "nodes" | "services" | "routers" | "sessions"> {
@@ -15,14 +15,14 @@ type LinkedCheck = Check & Pick<HealthItem, "view" | "service">
 const severities = { works: "good", broken: "bad", unknown: "warn" } as const
 const maxProblems = 200
 
-/** Computes the verdict with `summarize`, as `status` and `diagnose` do. A cause that several objects share is one problem. */
+/** Computes the verdict with `summarizeChecks`, as `status` and `diagnose` do. A cause that several objects share is one problem. */
 export function assessHealth(input: HealthInput): Health {
   const checks = [...clusterChecks(input), ...sessionChecks(input), ...serviceChecks(input)]
-  const { state, failed } = summarize(checks)
+  const { state, failed } = summarizeChecks(checks)
   const itemsOf = (wanted: Check["result"], severity: HealthItem["severity"]) =>
     checks.flatMap(({ result, message, ...link }) => (result === wanted ? [{ text: message, severity, ...link }] : []))
   return {
-    headline: { works: "No problems found", broken: plural(failed.length, "problem"), unknown: "Not fully checked" }[
+    headline: { works: "No problems found", broken: pluralize(failed.length, "problem"), unknown: "Not fully checked" }[
       state
     ],
     severity: severities[state],
@@ -64,7 +64,7 @@ function* clusterChecks({
 }: HealthInput): Iterable<LinkedCheck> {
   const failed = (message: string): LinkedCheck => ({ result: "failed", message, view: "map" })
   const named = (state: NodeModel["speaker"]) =>
-    list(nodes.flatMap(({ name, speaker }) => (speaker === state ? name : [])))
+    formatList(nodes.flatMap(({ name, speaker }) => (speaker === state ? name : [])))
   if (hasReadyController === false) yield failed("No controller is ready")
   for (const error of new Set(configurationErrors))
     yield { ...failed(`The configuration is invalid: ${error}`), view: "pools" }
@@ -85,7 +85,7 @@ function* sessionChecks({ routers, sessions, nodes, readErrors }: HealthInput): 
     (one) => one.router,
   )) {
     const states = [...new Set(down.map(({ state }) => state))].join(", ")
-    const message = `BGP session to ${router} is down on ${list(down.map(({ node }) => node))} (state ${states})`
+    const message = `BGP session to ${router} is down on ${formatList(down.map(({ node }) => node))} (state ${states})`
     yield { result: "failed", message, view: "sessions" }
   }
   for (const { name } of readErrors.length === 0 ? routers : [])
@@ -99,7 +99,7 @@ function* serviceChecks({ services }: HealthInput): Iterable<LinkedCheck> {
     const keys = all.map(({ key }) => key)
     yield {
       result: "failed",
-      message: `${list(keys, 1)}: ${problem}`,
+      message: `${formatList(keys, 1)}: ${problem}`,
       view: "services",
       ...(keys.length === 1 && { service: keys.join() }),
     }

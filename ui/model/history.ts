@@ -1,18 +1,18 @@
 import { mentionsAny } from "../../actors/history/entry.ts"
-import { mergeHistories, type SourcedEntry } from "../../actors/history/merge.ts"
+import { mergeHistories, type SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import { reconstructState } from "../../actors/history/historical-state.ts"
-import { toEvents } from "./events.ts"
+import { toTimelineEvents } from "./events.ts"
 import { withAddresses, tryFetchHistory, type HistoryResponse, filterByService } from "../../admin/history.ts"
 import type { Daemon, FoundDaemons } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimateFullInMs } from "./forecast.ts"
 import type { Timeline, ViewModel, SessionHistory } from "./view-model.ts"
-import { pastViewModel } from "./past-view-model.ts"
+import { buildPastViewModel } from "./past-view-model.ts"
 
 /** The merged, continuously updated history of all daemons. */
 export interface FollowedHistory {
   /** Returns the latest entries, oldest first. */
-  readonly newest: (count: number) => readonly SourcedEntry[]
+  readonly newest: (count: number) => readonly SourcedHistoryEntry[]
   /** Returns the events of an address, Service, node or router. An empty name selects all. */
   readonly getTimeline: (name: string) => Timeline
   /** Returns the view model at an earlier time, in Unix milliseconds. */
@@ -42,7 +42,7 @@ const discoveryRetryMs = 2_000
 /** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
 export function followHistory(
   find: () => Promise<FoundDaemons>,
-  onEntries: (pending: readonly SourcedEntry[]) => void,
+  onEntries: (pending: readonly SourcedHistoryEntry[]) => void,
 ): FollowedHistory {
   const beganMs = Date.now()
   const following = new Set<string>()
@@ -51,7 +51,7 @@ export function followHistory(
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
-  let entries: readonly SourcedEntry[] = []
+  let entries: readonly SourcedHistoryEntry[] = []
   let pending: HistoryResponse[] = []
   let timer: NodeJS.Timeout | undefined
   /** Also aborts pending requests, which would keep the process alive. */
@@ -112,14 +112,14 @@ export function followHistory(
     newest: (count) => entries.slice(-count),
     getTimeline(name) {
       const found = name === "" ? entries : findEntries(name, entries)
-      const events = toEvents(found.slice(-maxGrouped))
+      const events = toTimelineEvents(found.slice(-maxGrouped))
       return {
         events: events.slice(-maxShown).toReversed(),
         count: events.length + Math.max(0, found.length - maxGrouped),
         errors: [...missing, ...errors.values()],
       }
     },
-    model: (atMs, now) => pastViewModel(reconstructState(entries, atMs), atMs, now),
+    model: (atMs, now) => buildPastViewModel(reconstructState(entries, atMs), atMs, now),
     sessions: () => sessionsIn(entries),
     subnets,
     fullInMs: ({ pools, atMs }) =>
@@ -131,12 +131,12 @@ export function followHistory(
   }
 }
 
-function findEntries(name: string, entries: readonly SourcedEntry[]): readonly SourcedEntry[] {
+function findEntries(name: string, entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
   const names = withAddresses(name, entries)
   return filterByService(name, entries).filter((entry) => entry.by === name || mentionsAny(entry, names))
 }
 
-function sessionsIn(entries: readonly SourcedEntry[]): readonly SessionHistory[] {
+function sessionsIn(entries: readonly SourcedHistoryEntry[]): readonly SessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of entries) {
     if (entry.type === "session-up" || entry.type === "session-down") {

@@ -6,7 +6,7 @@ import type { ViewModel, ServiceModel } from "./view-model.ts"
  * Builds the view model of an earlier time. Nodes and routers are the current ones, because the history does not record
  * them.
  */
-export function pastViewModel({ addresses, sessions }: HistoricalState, atMs: number, now: ViewModel): ViewModel {
+export function buildPastViewModel({ addresses, sessions }: HistoricalState, atMs: number, now: ViewModel): ViewModel {
   const services = new Map<string, ServiceModel>()
   const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
   for (const [ip, { services: keys, layer2, bgp }] of addresses)

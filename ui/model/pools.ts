@@ -1,15 +1,18 @@
-import { capacityOf } from "../../decisions/allocation/capacity.ts"
+import { countPoolCapacity } from "../../decisions/allocation/capacity.ts"
 import { findConfigurationWarnings } from "../../admin/manifests/warnings.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import { type PoolDraft, readPools } from "../../config/pools.ts"
+import { type ParsedPool, readPools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
-import { boundsOf } from "../../protocols/ip-range.ts"
+import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { Prefix } from "../../protocols/prefix.ts"
 import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
 
 /** Returns the pools with their assigned addresses, in name order. */
-export function poolModels(configuration: ConfigurationFacts, services: readonly ServiceModel[]): readonly PoolModel[] {
+export function buildPoolModels(
+  configuration: ConfigurationFacts,
+  services: readonly ServiceModel[],
+): readonly PoolModel[] {
   const errors: ValidationError[] = []
   const drafts = [...readPools(configuration.pools, configuration.namespaces, errors).values()]
   const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => emptyUsage(entry, draft)))
@@ -47,10 +50,10 @@ interface RangeUsage {
   readonly model: RangeModel & { readonly taken: { ip: string; offset: number }[] }
 }
 
-function emptyUsage({ text, blocks }: PoolDraft["entries"][number], { name, avoidBuggyIPs }: PoolDraft): RangeUsage {
-  const bounds = blocks.map(boundsOf)
+function emptyUsage({ text, blocks }: ParsedPool["entries"][number], { name, avoidBuggyIPs }: ParsedPool): RangeUsage {
+  const bounds = blocks.map(getPrefixBounds)
   const [first, last] = [bounds[0]?.first ?? 0n, bounds.at(-1)?.last ?? -1n]
-  const capacity = capacityOf({ blocks, avoidBuggyIPs })
+  const capacity = countPoolCapacity({ blocks, avoidBuggyIPs })
   const [block] = blocks
   return {
     pool: name,

@@ -1,4 +1,4 @@
-import type { SourcedEntry } from "../../actors/history/merge.ts"
+import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
 
 const betweenStatusesMs = 1_000
 
@@ -22,7 +22,7 @@ export class Takeovers {
     return this.#answering
   }
 
-  record(entries: readonly SourcedEntry[]): void {
+  record(entries: readonly SourcedHistoryEntry[]): void {
     for (const entry of entries)
       if (entry.type === "taken-over")
         this.#set(entry.ips, { node: entry.by, ...(entry.reasons && { reasons: entry.reasons }) })

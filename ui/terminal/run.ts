@@ -5,7 +5,7 @@ import type { ServiceScope } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { followCluster } from "../model/cluster.ts"
-import { toEvents } from "../model/events.ts"
+import { toTimelineEvents } from "../model/events.ts"
 import { renderScreen, type ScreenContent } from "./screen.ts"
 import { openTerminal } from "./terminal.ts"
 import { initialViewState, applyKey } from "./view-state.ts"
@@ -62,7 +62,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
       clearTimeout(timer)
       timer = undefined
       if (isStale && followed.complete()) {
-        const events = toEvents(followed.past.newest(maxEntries).filter(({ atMs }) => atMs > oldestMs))
+        const events = toTimelineEvents(followed.past.newest(maxEntries).filter(({ atMs }) => atMs > oldestMs))
         content = { ...content, model: followed.model(), events }
         isStale = false
       }

@@ -2,7 +2,7 @@ import { styleText } from "node:util"
 import { wrapText } from "../../admin/status/table.ts"
 import type { ServiceModel, Severity, TimelineEvent, ViewModel } from "../model/view-model.ts"
 import { type Column, truncateLine, fitTable } from "./columns.ts"
-import { formatServiceAge, announcersOf, statusOf } from "./service-text.ts"
+import { formatServiceAge, formatAnnouncers, getServiceStatus } from "./service-text.ts"
 import { matchesFilter, type ViewState } from "./view-state.ts"
 
 /** Everything that the screen can show. The optional fields come from a lab. */
@@ -176,7 +176,8 @@ function serviceTable(
       title: "VIA",
       minWidth: 11,
       hasNames: true,
-      cell: (service) => (statusOf(service) === "Announced" ? announcersOf(service) : statusOf(service)),
+      cell: (service) =>
+        getServiceStatus(service) === "Announced" ? formatAnnouncers(service) : getServiceStatus(service),
     },
     ...(client === undefined
       ? []

@@ -2,7 +2,7 @@ import { formatElapsed } from "../../common/elapsed.ts"
 import type { ServiceModel } from "../model/view-model.ts"
 
 /** Returns the value of the STATUS column. It is `Unknown` if the speakers' status objects cannot be read. */
-export function statusOf({
+export function getServiceStatus({
   addresses,
   problem,
   layer2,
@@ -13,7 +13,7 @@ export function statusOf({
 }
 
 /** Returns the layer 2 node and the number of BGP nodes, such as `node-1` or `BGP(3)`. Empty if there are none. */
-export const announcersOf = ({ layer2, bgp }: ServiceModel): string =>
+export const formatAnnouncers = ({ layer2, bgp }: ServiceModel): string =>
   [...layer2, ...(bgp.length > 0 ? [`BGP(${bgp.length})`] : [])].join()
 
 /** Returns the age in its largest unit, such as `41d`. */

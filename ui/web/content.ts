@@ -1,12 +1,12 @@
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
-import { loadBalancerClassIn } from "../../admin/manifests/load-balancer-class.ts"
+import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { parseManifests } from "../../admin/manifests/parse.ts"
 import { createExplainer } from "../../admin/planning/explain.ts"
-import { plan } from "../../admin/planning/plan.ts"
+import { planChanges } from "../../admin/planning/plan.ts"
 import { type ClusterOptions, selectCluster } from "../../admin/connect/cluster.ts"
-import { describeSession, sessionsIn } from "../../admin/status/bgp.ts"
+import { describeSession, listSessionViews } from "../../admin/status/bgp.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { followCluster } from "../model/cluster.ts"
@@ -48,7 +48,7 @@ export async function startContent(cluster: Cluster, options: ContentOptions): P
   const { objects, past } = followed
   const rules = () => ({
     installNamespace,
-    loadBalancerClass: lbClass ?? loadBalancerClassIn(objects.values(), installNamespace),
+    loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
   })
   const draw = (): ViewModel =>
     experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
@@ -78,13 +78,13 @@ export async function startContent(cluster: Cluster, options: ContentOptions): P
       const { daemons } = await followed.daemons()
       const speaker = daemons.find(({ name, component }) => name === node && component === "speaker")
       const status = speaker && (await fetchSpeakerStatus(speaker.at))
-      const view = status && sessionsIn(status).find(({ session }) => session.name === router)
+      const view = status && listSessionViews(status).find(({ session }) => session.name === router)
       if (!view) throw new UserError(`the speaker on ${node} has no session with ${router}`)
       return describeSession(view, Date.now())
     },
     plan(text) {
       const { manifests, errors } = parseManifests([{ name: "the page", text }])
-      return errors.length > 0 ? { errors } : plan(objects, manifests, rules())
+      return errors.length > 0 ? { errors } : planChanges(objects, manifests, rules())
     },
     async experiment(wanted) {
       if (experiments === undefined) throw new UserError("Faults can be injected only in a lab.")

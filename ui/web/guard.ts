@@ -1,5 +1,5 @@
 import { timingSafeEqual } from "node:crypto"
-import { type HandlerResponse, type RequestHead, text } from "../../daemon/http/serve.ts"
+import { type HandlerResponse, type RequestHead, textResponse } from "../../daemon/http/serve.ts"
 
 /**
  * Returns an error response for a wrong Host (DNS rebinding), a foreign Origin, or an API request without the token.
@@ -9,12 +9,12 @@ export function checkRequest({ path, header }: RequestHead, port: number, token:
   const host = header("host")
   // Browsers omit port 80 from the Host header.
   const isOurs = (name: string) => host === `${name}:${port}` || (port === 80 && host === name)
-  if (!["127.0.0.1", "localhost"].some(isOurs)) return text("open this page as http://127.0.0.1", 403)
+  if (!["127.0.0.1", "localhost"].some(isOurs)) return textResponse("open this page as http://127.0.0.1", 403)
   const origin = header("origin")
-  if (origin !== "" && origin !== `http://${host}`) return text("cross-origin requests are not allowed", 403)
+  if (origin !== "" && origin !== `http://${host}`) return textResponse("cross-origin requests are not allowed", 403)
   // Static files contain no cluster data.
   if (!path.startsWith("/api/")) return undefined
-  return isToken(header("authorization"), token) ? undefined : text("the token is missing or invalid", 401)
+  return isToken(header("authorization"), token) ? undefined : textResponse("the token is missing or invalid", 401)
 }
 
 function isToken(authorization: string, token: string): boolean {

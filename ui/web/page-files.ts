@@ -35,11 +35,11 @@ const libraries = {
 const packed = new URL("./page.json", import.meta.url)
 
 /** Returns the page's static files, from a release's page.json or from the sources. */
-export const pageFiles = (): PageFiles =>
-  fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as PageFiles) : pageFilesFromSources()
+export const loadPageFiles = (): PageFiles =>
+  fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as PageFiles) : buildPageFiles()
 
 /** Reads the page's files and strips the types. Nothing is bundled. */
-export function pageFilesFromSources(): PageFiles {
+export function buildPageFiles(): PageFiles {
   const imports = Object.keys(libraries).map((name) => [name, `/libraries/${name}.js`])
   const map = JSON.stringify({ imports: Object.fromEntries(imports) as unknown })
   const directory = new URL("./page/", import.meta.url)

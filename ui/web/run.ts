@@ -1,7 +1,7 @@
 import { once } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
-import { services } from "../../kubernetes/client/collections.ts"
+import { serviceCollection } from "../../kubernetes/client/collections.ts"
 import { startContent, type ContentOptions } from "./content.ts"
 import { serveDashboard } from "./server.ts"
 
@@ -24,7 +24,7 @@ export function runDashboard(
     const listed = await cluster.request({
       verb: "list",
       resource: "services",
-      path: services.path,
+      path: serviceCollection.path,
       query: { limit: 1 },
     })
     if (!listed.ok) throw new UserError(`cannot list services: ${listed.error.message}`)

@@ -1,13 +1,19 @@
 import { randomBytes } from "node:crypto"
 import { UserError } from "../../common/user-error.ts"
-import { type HandlerResponse, type HandlerRequest, json, serve, text } from "../../daemon/http/serve.ts"
+import {
+  type HandlerResponse,
+  type HandlerRequest,
+  jsonResponse,
+  serveHttp,
+  textResponse,
+} from "../../daemon/http/serve.ts"
 import type { FileError } from "../../admin/manifests/parse.ts"
 import type { Explanation } from "../../admin/planning/explain.ts"
 import type { Plan } from "../../admin/planning/plan.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
-import { objectAt, parseJson } from "../../kubernetes/client/json.ts"
+import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
 import { checkRequest } from "./guard.ts"
-import { pageFiles } from "./page-files.ts"
+import { loadPageFiles } from "./page-files.ts"
 import type { Experiment, Timeline, ViewModel, SessionHistory } from "../model/view-model.ts"
 
 /** The handlers behind the page's API. */
@@ -50,7 +56,7 @@ const maxPlanBytes = 8 * 1024 * 1024
 export async function serveDashboard(content: DashboardContent, port: number): Promise<Dashboard> {
   // 96 bits cannot be guessed, and the URL still fits 80 columns.
   const token = randomBytes(12).toString("base64url")
-  const { files, inlineScript } = pageFiles()
+  const { files, inlineScript } = loadPageFiles()
   const headers = {
     "content-security-policy": [
       "default-src 'none'",
@@ -69,7 +75,7 @@ export async function serveDashboard(content: DashboardContent, port: number): P
     "x-content-type-options": "nosniff",
   }
   let listening = port
-  const server = await serve(
+  const server = await serveHttp(
     {
       host: "127.0.0.1",
       port,
@@ -107,34 +113,34 @@ async function handleApiRequest(
         return model === undefined ? { status: 204, body: "" } : { status: 200, type: "application/json", body: model }
       }
       case "GET /api/explanation":
-        return json(content.explanation(service) ?? null)
+        return jsonResponse(content.explanation(service) ?? null)
       case "GET /api/diagnosis":
-        return json((await content.diagnosis(service, query.get("from") ?? "")) ?? null)
+        return jsonResponse((await content.diagnosis(service, query.get("from") ?? "")) ?? null)
       case "GET /api/past":
-        return json(content.past(query.get("subject") ?? ""))
+        return jsonResponse(content.past(query.get("subject") ?? ""))
       case "GET /api/model-at":
-        return json(content.modelAt(Number(query.get("ms"))))
+        return jsonResponse(content.modelAt(Number(query.get("ms"))))
       case "GET /api/sessions-past":
-        return json(content.sessionHistories())
+        return jsonResponse(content.sessionHistories())
       case "GET /api/session":
-        return json(await content.session(query.get("node") ?? "", query.get("router") ?? ""))
+        return jsonResponse(await content.session(query.get("node") ?? "", query.get("router") ?? ""))
       case "GET /api/full-in-ms":
-        return json(content.fullInMs())
+        return jsonResponse(content.fullInMs())
       case "POST /api/experiment":
-        return json(await content.experiment(experimentIn(body)))
+        return jsonResponse(await content.experiment(experimentIn(body)))
       case "POST /api/plan":
-        return json(content.plan(body))
+        return jsonResponse(content.plan(body))
       default:
         return undefined
     }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
-    return text(thrown.message, 422)
+    return textResponse(thrown.message, 422)
   }
 }
 
 function experimentIn(body: string): Experiment {
-  const { target, node, broken } = objectAt(parseJson(body))
+  const { target, node, broken } = getObjectAt(parseJson(body))
   if (
     (target !== "speaker" && target !== "link" && target !== "gossip") ||
     typeof node !== "string" ||

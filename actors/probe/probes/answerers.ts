@@ -1,19 +1,19 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ResolutionObservation, NeighborExchange, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
-import { familyOf, type Ip, parseIp } from "../../../protocols/ip.ts"
+import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import {
-  probeError,
+  toProbeFailure,
   type ProbeLink,
   type ProbeContext,
-  pause,
-  systemError,
-  succeed,
+  sleepInProbe,
+  toProbeSystemError,
+  toProbeSuccess,
   roundMs,
-  combineResults,
+  combineProbeResults,
 } from "../context.ts"
-import { type NeighborResolver, openResolver, ownAddress, type SentRequest } from "../resolver.ts"
-import { leaderOn, linksFor } from "../segments.ts"
+import { type NeighborResolver, openResolver, findSourceAddress, type SentRequest } from "../resolver.ts"
+import { findLeaderAddress, selectProbeLinks } from "../segments.ts"
 
 /** Linux delays a proxy ARP reply to a broadcast by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
@@ -35,21 +35,23 @@ export function probeAnswerers(context: ProbeContext): Promise<ProbeResult<reado
 async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
   const { addresses, leader } = context.subject
   // A reply would conflict with this node's own claim (RFC 5227 §2.4).
-  if (leader?.isThisNode === true) return probeError("not-known", "the announcing node cannot probe itself")
+  if (leader?.isThisNode === true) return toProbeFailure("not-known", "the announcing node cannot probe itself")
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>
-      linksFor(address, context.links, leader).map(async (link): Promise<ProbeResult<ResolutionObservation>> => {
-        const opened = openResolver(link, familyOf(address), context)
-        if (!opened.ok) return systemError(opened.error)
-        try {
-          return succeed(await probeLink(link, address, opened.value, context))
-        } finally {
-          opened.value.close()
-        }
-      }),
+      selectProbeLinks(address, context.links, leader).map(
+        async (link): Promise<ProbeResult<ResolutionObservation>> => {
+          const opened = openResolver(link, getIpFamily(address), context)
+          if (!opened.ok) return toProbeSystemError(opened.error)
+          try {
+            return toProbeSuccess(await probeLink(link, address, opened.value, context))
+          } finally {
+            opened.value.close()
+          }
+        },
+      ),
     )
-  return combineResults(await Promise.all(probes))
+  return combineProbeResults(await Promise.all(probes))
 }
 
 async function probeLink(
@@ -59,7 +61,7 @@ async function probeLink(
   { subject: { leader }, environment }: ProbeContext,
 ): Promise<ResolutionObservation> {
   async function collect(target: Ip, sent: SentRequest, waitMs = replyTimeoutMs): Promise<NeighborExchange> {
-    await pause(environment, waitMs)
+    await sleepInProbe(environment, waitMs)
     const replies = resolver.replies
       .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)
       .map(({ mac, atMs }) => ({ mac, afterMs: roundMs(atMs - sent.atMs) }))
@@ -69,7 +71,7 @@ async function probeLink(
 
   // The first request has a sender address, like a client's. Proxies ignore requests without one.
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
-  const isInSubnet = ownAddress(link, address) !== undefined
+  const isInSubnet = findSourceAddress(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
   // Ignore late replies from the announcing node. They may answer a unicast request of this node's kernel or speaker.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
@@ -78,7 +80,7 @@ async function probeLink(
   // No other ARP request lacks a sender address, so these replies are unambiguous.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
-  const nodeAddress = leaderOn(link, familyOf(address), leader)
+  const nodeAddress = findLeaderAddress(link, getIpFamily(address), leader)
   const forNode = nodeAddress && (await request(nodeAddress))
   const mac = forNode?.replies[0]?.mac ?? (leader.macs.length === 1 ? leader.macs[0] : undefined)
   return omitUndefined({

@@ -5,7 +5,7 @@ import type {
   ProbeResult,
 } from "../../../diagnosis/observations.ts"
 import type { NetworkError, Environment } from "../../../supervision/environment.ts"
-import { probeError, type ProbeContext, succeed, roundMs } from "../context.ts"
+import { toProbeFailure, type ProbeContext, toProbeSuccess, roundMs } from "../context.ts"
 import type { EndpointTarget } from "../messages.ts"
 
 /** The timeout for each of two attempts. The kernel would retransmit a SYN only after a second. */
@@ -18,7 +18,7 @@ export async function probeEndpoints({
 }: ProbeContext): Promise<ProbeResult<EndpointsObservation>> {
   const { endpoints, endpointsLeftOut: leftOut } = subject
   if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
-    return probeError("not-applicable", "the Service has no TCP port")
+    return toProbeFailure("not-applicable", "the Service has no TCP port")
   const running = endpoints.map(async (endpoint): Promise<ObservedEndpoint> => {
     const first = await connect(environment, endpoint)
     if (first.outcome !== "silent") return { ...endpoint, ...first }
@@ -29,7 +29,7 @@ export async function probeEndpoints({
       ...(second.outcome === "silent" && { afterMs: roundMs(first.afterMs + second.afterMs) }),
     }
   })
-  return succeed({ endpoints: await Promise.all(running), leftOut })
+  return toProbeSuccess({ endpoints: await Promise.all(running), leftOut })
 }
 
 function connect(

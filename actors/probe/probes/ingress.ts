@@ -1,10 +1,10 @@
 import type { PortObservation, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
-import { familyOf, type Ip, parseIp } from "../../../protocols/ip.ts"
+import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import { probePorts } from "../handshakes.ts"
-import { probeError, type ProbeLink, type ProbeContext, succeed, combineResults } from "../context.ts"
-import { openResolver, ownAddress } from "../resolver.ts"
-import { macOn, pathTo, sourceOn } from "../router-path.ts"
+import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
+import { openResolver, findSourceAddress } from "../resolver.ts"
+import { resolveNextHopMac, findRouterPath, selectSourceAddress } from "../router-path.ts"
 import { probeAnswerers } from "./answerers.ts"
 
 const maxMacs = 8
@@ -34,14 +34,16 @@ export async function probeNextHop(context: ProbeContext): Promise<ProbeResult<r
   const { sessions, nextHopAddresses, addresses } = context.subject
   // Other interfaces do not carry client traffic, and may rightly drop it.
   const links = sessions
-    .map((session) => pathTo(session, context))
+    .map((session) => findRouterPath(session, context))
     .flatMap((path) => ("observation" in path ? path.observation.link : []))
   const [path] = nextHopAddresses
     .flatMap((text) => parseIp(text) ?? [])
-    .flatMap((peer) => links.filter((link) => ownAddress(link, peer) !== undefined).map((link) => ({ link, peer })))
+    .flatMap((peer) =>
+      links.filter((link) => findSourceAddress(link, peer) !== undefined).map((link) => ({ link, peer })),
+    )
   if (path === undefined)
-    return probeError("not-applicable", "the node's address is not on the segment of a BGP session")
-  const mac = await macOn(path, context)
+    return toProbeFailure("not-applicable", "the node's address is not on the segment of a BGP session")
+  const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac
   const ips = addresses.flatMap((text) => parseIp(text) ?? [])
   return probeThrough(
@@ -55,13 +57,13 @@ async function probeThrough(
   context: ProbeContext,
 ): Promise<ProbeResult<readonly PortObservation[]>> {
   const probes = nextHops.map(async ({ address, link, mac }): Promise<ProbeResult<readonly PortObservation[]>> => {
-    const source = sourceOn(link, familyOf(address), address)
+    const source = selectSourceAddress(link, getIpFamily(address), address)
     const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
     if (!("observation" in probed)) return probed
-    return succeed(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
+    return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
   })
-  const all = combineResults(await Promise.all(probes))
-  return "observation" in all ? succeed(all.observation.flat()) : all
+  const all = combineProbeResults(await Promise.all(probes))
+  return "observation" in all ? toProbeSuccess(all.observation.flat()) : all
 }
 
 /**
@@ -74,13 +76,13 @@ export const probePortsWithRetry: typeof probePorts = async (link, target, conte
   const probed = await probePorts(link, target, context)
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
-  if (!isSilent || source === undefined || familyOf(source) !== "ipv4") return probed
+  if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
   const opened = openResolver(link, "ipv4", context)
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const again = await probePorts(link, target, context)
   if (!("observation" in again)) return again
   // Keep the results of the first round, because ICMP errors are rate-limited and may not be repeated.
-  return succeed(
+  return toProbeSuccess(
     probed.observation.map((first, i) => (first.outcome === "silent" ? (again.observation[i] ?? first) : first)),
   )
 }

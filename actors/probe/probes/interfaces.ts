@@ -7,8 +7,8 @@ import type {
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
-import { type ProbeLink, type ProbeContext, systemError, succeed } from "../context.ts"
-import { ownAddress } from "../resolver.ts"
+import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess } from "../context.ts"
+import { findSourceAddress } from "../resolver.ts"
 
 const maxInterfaces = 32
 /** In IPVS mode a node has the addresses of all Services on one interface. */
@@ -22,7 +22,8 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
   const own = new Set(subject.addresses)
   const ips = subject.addresses.flatMap((text) => parseIp(text) ?? [])
   const relevant = links.filter(
-    (link) => subject.leader?.interfaces?.includes(link.name) || ips.some((ip) => ownAddress(link, ip) !== undefined),
+    (link) =>
+      subject.leader?.interfaces?.includes(link.name) || ips.some((ip) => findSourceAddress(link, ip) !== undefined),
   )
   const concerned = [...new Set([...relevant, ...links.filter(({ canAnnounce }) => canAnnounce)])].slice(
     0,
@@ -33,19 +34,19 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
     const settings = host.settings(link.name)
     // The interface was removed since it was listed.
     if (!settings.ok && settings.error.code === "ENOENT") continue
-    if (!settings.ok) return systemError(settings.error)
+    if (!settings.ok) return toProbeSystemError(settings.error)
     const master = links.find(({ index }) => index === link.masterIndex)?.name
     interfaces.push(omitUndefined({ ...shown(link, own), ...settings.value, restriction: link.restriction, master }))
   }
   const neighbours = host.neighbours(maxRead)
-  if (!neighbours.ok) return systemError(neighbours.error)
+  if (!neighbours.ok) return toProbeSystemError(neighbours.error)
   const names = new Map(concerned.map(({ index, name }) => [index, name]))
   const near = neighbours.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {
     const name = names.get(interfaceIndex)
     // NOARP entries are multicast and loopback addresses.
     return name === undefined || state === "noarp" ? [] : [{ address, interface: name, mac: formatMac(mac), state }]
   })
-  return succeed({
+  return toProbeSuccess({
     interfaces,
     neighbours: near.slice(0, maxNeighbours),
     neighboursLeftOut: Math.max(0, near.length - maxNeighbours),

@@ -7,8 +7,15 @@ import type {
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 import type { HostRoute } from "../../../supervision/environment.ts"
-import { probeError, type ProbeLink, type ProbeContext, pause, systemError, succeed } from "../context.ts"
-import { condenseSources, pickSampleAddress } from "../sources.ts"
+import {
+  toProbeFailure,
+  type ProbeLink,
+  type ProbeContext,
+  sleepInProbe,
+  toProbeSystemError,
+  toProbeSuccess,
+} from "../context.ts"
+import { aggregateSources, pickSampleAddress } from "../sources.ts"
 
 const maxInterfaces = 8
 /** A node that imports routes by BGP may have 100,000. */
@@ -29,10 +36,10 @@ export async function probeReturnPath({
   subject,
 }: ProbeContext): Promise<ProbeResult<ReturnPathObservation>> {
   if (subject.addresses.every((address) => address.includes(":")))
-    return probeError("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
+    return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
   const routes = host.listRoutes(maxRoutes)
-  if (!routes.ok) return systemError(routes.error)
+  if (!routes.ok) return toProbeSystemError(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
   // In IPVS mode a node has the addresses of all Services.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
@@ -50,10 +57,10 @@ export async function probeReturnPath({
       sourcesLeftOut: Math.max(0, sources.length - maxSources) + Number(routes.value.length >= maxRoutes),
     })
   }
-  if (arriving.length === 0) return probeError("not-applicable", "no ingress interface has an IPv4 address")
-  await pause(environment, watchedMs)
+  if (arriving.length === 0) return toProbeFailure("not-applicable", "no ingress interface has an IPv4 address")
+  await sleepInProbe(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
-  return succeed({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
+  return toProbeSuccess({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
 }
 
 /** Returns true for a link that can announce by layer 2 or that carries a BGP session. */
@@ -86,5 +93,5 @@ function sourcesOf(
       }),
     ]
   })
-  return condenseSources(sources)
+  return aggregateSources(sources)
 }

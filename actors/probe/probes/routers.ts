@@ -1,30 +1,30 @@
 import type { ProbeResult, RouterObservation } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
-import { familyOf, parseIp } from "../../../protocols/ip.ts"
+import { getIpFamily, parseIp } from "../../../protocols/ip.ts"
 import type { SessionReport } from "../../session/messages.ts"
 import { probePortsWithRetry } from "./ingress.ts"
-import { probeError, type ProbeContext, succeed, combineResults } from "../context.ts"
-import { macOn, pathTo, sourceOn } from "../router-path.ts"
+import { toProbeFailure, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
+import { resolveNextHopMac, findRouterPath, selectSourceAddress } from "../router-path.ts"
 
 const maxRouters = 16
 
 /** Probes each port of the Service through each BGP peer. A router may keep a session up and still reject its routes. */
 export async function probeRouters(context: ProbeContext): Promise<ProbeResult<readonly RouterObservation[]>> {
   const sessions = context.subject.sessions.filter(({ state }) => state === "established")
-  if (sessions.length === 0) return probeError("not-applicable", "this node has no established BGP session")
-  const result = combineResults(
+  if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no established BGP session")
+  const result = combineProbeResults(
     await Promise.all(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session))),
   )
-  return "observation" in result ? succeed(result.observation.flat()) : result
+  return "observation" in result ? toProbeSuccess(result.observation.flat()) : result
 }
 
 async function probeRouter(
   context: ProbeContext,
   session: SessionReport,
 ): Promise<ProbeResult<readonly RouterObservation[]>> {
-  const path = pathTo(session, context)
+  const path = findRouterPath(session, context)
   if (!("observation" in path)) return path
-  const found = await macOn(path.observation, context)
+  const found = await resolveNextHopMac(path.observation, context)
   if (!("observation" in found)) return found
   const { link, peer, gateway } = path.observation
   const mac = found.observation
@@ -32,13 +32,13 @@ async function probeRouter(
     .flatMap((text) => parseIp(text) ?? [])
     .map(async (address): Promise<ProbeResult<readonly RouterObservation[]>> => {
       const router = gateway ?? peer
-      const source = sourceOn(link, familyOf(address), router)
+      const source = selectSourceAddress(link, getIpFamily(address), router)
       const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
       if (!("observation" in probed)) return probed
-      return succeed(
+      return toProbeSuccess(
         probed.observation.map((attempt) => ({ ...attempt, peer: session.name, router, mac: formatMac(mac) })),
       )
     })
-  const all = combineResults(await Promise.all(running))
-  return "observation" in all ? succeed(all.observation.flat()) : all
+  const all = combineProbeResults(await Promise.all(running))
+  return "observation" in all ? toProbeSuccess(all.observation.flat()) : all
 }

@@ -6,12 +6,12 @@ import type {
   SessionsObservation,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { familyOf } from "../../../protocols/ip.ts"
+import { getIpFamily } from "../../../protocols/ip.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import type { SessionReport } from "../../session/messages.ts"
-import { openHandshakes, type HandshakeTarget } from "../handshakes.ts"
-import { probeError, type ProbeLink, type ProbeContext, systemError, succeed } from "../context.ts"
-import { macOn, pathTo, type RouterPath, sourceOn } from "../router-path.ts"
+import { openHandshakeProber, type HandshakeTarget } from "../handshakes.ts"
+import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess } from "../context.ts"
+import { resolveNextHopMac, findRouterPath, type RouterPath, selectSourceAddress } from "../router-path.ts"
 import { findAlternateSource, type AddressPair } from "../alternate-source.ts"
 
 const maxSessions = 16
@@ -23,16 +23,16 @@ const droppedSegments = /^TCP(MD5|MinTTLDrop|AO(Required|Bad|KeyNotFound))/
 /** Reports each BGP session, and probes the peers of those that are down. */
 export async function probeSessions(context: ProbeContext): Promise<ProbeResult<SessionsObservation>> {
   const { sessions } = context.subject
-  if (sessions.length === 0) return probeError("not-applicable", "this node has no BGP peer")
+  if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no BGP peer")
   const shown = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
   const dropped = [...context.host.tcpCounters()].filter(([name]) => droppedSegments.test(name))
-  return succeed({ sessions: shown, dropped: Object.fromEntries(dropped) })
+  return toProbeSuccess({ sessions: shown, dropped: Object.fromEntries(dropped) })
 }
 
 async function probeSession(session: SessionReport, context: ProbeContext): Promise<ObservedSession> {
   const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, lastNotification, transport } =
     session
-  const path = pathTo(session, context)
+  const path = findRouterPath(session, context)
   const route: ObservedSession["path"] =
     "observation" in path
       ? omitUndefined({ interface: path.observation.link.name, gateway: path.observation.gateway })
@@ -61,12 +61,12 @@ async function attempts(path: ProbeResult<RouterPath>, port: number, context: Pr
     toClosedPort: reason,
   })
   if (!("observation" in path)) return none(path)
-  const mac = await macOn(path.observation, context)
+  const mac = await resolveNextHopMac(path.observation, context)
   if (!("observation" in mac)) return none(mac)
   const { link, peer, gateway } = path.observation
-  const source = sourceOn(link, familyOf(peer), gateway ?? peer)
+  const source = selectSourceAddress(link, getIpFamily(peer), gateway ?? peer)
   if (source === undefined)
-    return none(probeError("not-known", `${link.name} has no source address for a probe of the peer`))
+    return none(toProbeFailure("not-known", `${link.name} has no source address for a probe of the peer`))
   const begin = (from: AddressPair, at: number) =>
     attempt(link, { ...from, port: at, mac: mac.observation }, context.environment)
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
@@ -74,15 +74,15 @@ async function attempts(path: ProbeResult<RouterPath>, port: number, context: Pr
     begin({ source, destination: peer }, closedPort),
     findAlternateSource(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
       if (pair === undefined)
-        return probeError("not-applicable", "this node and the peer have no other addresses on their segment")
+        return toProbeFailure("not-applicable", "this node and the peer have no other addresses on their segment")
       const result = await begin(pair, port)
-      return "observation" in result ? succeed({ ...result.observation, from: pair.source }) : result
+      return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
     }),
   ])
   return {
     unsigned,
     toClosedPort:
-      "observation" in toClosedPort ? succeed({ ...toClosedPort.observation, port: closedPort }) : toClosedPort,
+      "observation" in toClosedPort ? toProbeSuccess({ ...toClosedPort.observation, port: closedPort }) : toClosedPort,
     fromOtherAddress,
   }
 }
@@ -92,9 +92,9 @@ async function attempt(
   target: HandshakeTarget,
   environment: Environment,
 ): Promise<ProbeResult<ConnectionAttempt>> {
-  const handshakes = openHandshakes(link, familyOf(target.destination), environment)
-  if (!handshakes.ok) return systemError(handshakes.error)
+  const handshakes = openHandshakeProber(link, getIpFamily(target.destination), environment)
+  if (!handshakes.ok) return toProbeSystemError(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.begin(target)
   handshakes.value.close()
-  return succeed({ ...rest, outcome: outcome === "looped-back" ? "silent" : outcome })
+  return toProbeSuccess({ ...rest, outcome: outcome === "looped-back" ? "silent" : outcome })
 }

@@ -3,10 +3,10 @@ import type { ExclusionReason } from "../../../decisions/announcement/candidates
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { misplacedResource } from "../../misplaced.ts"
-import { list } from "../../words.ts"
+import { findMisplacedResource } from "../../misplaced.ts"
+import { formatList } from "../../words.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
-import { bgpReasonsOf } from "./reasons.ts"
+import { listBgpReasons } from "./reasons.ts"
 
 /** Explains why no node announces the Service by BGP. Returns undefined if the decisions give no reason. */
 export function explainNoBgp(
@@ -14,7 +14,7 @@ export function explainNoBgp(
   verdicts: readonly ServiceVerdict[],
 ): Omit<Finding, "effect"> | undefined {
   const { installNamespace, pool, announced } = input
-  const reasons = verdicts.flatMap(bgpReasonsOf)
+  const reasons = verdicts.flatMap(listBgpReasons)
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${installNamespace} edit bgpadvertisement ${advertisements[0] ?? ""}`
   const find = (...rules: readonly BgpReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
@@ -29,7 +29,7 @@ export function explainNoBgp(
     }
   const ineligible = new Map(
     [...announced.verdicts].flatMap(([node, verdict]) =>
-      bgpReasonsOf(verdict).flatMap((reason): [string, ExclusionReason][] =>
+      listBgpReasons(verdict).flatMap((reason): [string, ExclusionReason][] =>
         reason.rule === "node-ineligible"
           ? [[node, reason.reason]]
           : reason.rule === "no-local-endpoints"
@@ -44,7 +44,7 @@ export function explainNoBgp(
   if (others !== undefined)
     return {
       cause: "advertisement-for-other-services",
-      reasons: `BGPAdvertisement ${list(advertisements)} does not select the Service`,
+      reasons: `BGPAdvertisement ${formatList(advertisements)} does not select the Service`,
       measured: describeBgpReason(others),
       fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
@@ -63,7 +63,7 @@ function noPeer(input: DiagnosisInput): Omit<Finding, "effect" | "measured"> {
       fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${installNamespace} edit bgppeers` }],
     }
   return (
-    misplacedResource(input, ["BGPPeer"], dangling?.peer) ?? {
+    findMisplacedResource(input, ["BGPPeer"], dangling?.peer) ?? {
       cause: "no-bgp-peer",
       reasons:
         dangling === undefined

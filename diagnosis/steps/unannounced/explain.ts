@@ -1,11 +1,11 @@
-import { servingEndpoints } from "../../../decisions/announcement/endpoints.ts"
+import { listServingEndpoints } from "../../../decisions/announcement/endpoints.ts"
 import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { misplacedResource } from "../../misplaced.ts"
-import { plural, unique } from "../../words.ts"
+import { findMisplacedResource } from "../../misplaced.ts"
+import { pluralize, deduplicate } from "../../words.ts"
 import { explainNoBgp } from "./bgp.ts"
-import { interfaceMissing, explainNoLayer2 } from "./layer2.ts"
+import { explainMissingInterface, explainNoLayer2 } from "./layer2.ts"
 
 /** Explains why no node announces the Service. Of several causes, returns the one to fix first. */
 export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect"> {
@@ -23,7 +23,7 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
   }
   const stopped = verdicts.find(({ decision }) => decision.kind === "stopped")
   if (stopped !== undefined && pool === undefined) return foreignAddress(input, stopped)
-  const ready = servingEndpoints({ key: service.key, endpoints })
+  const ready = listServingEndpoints({ key: service.key, endpoints })
   if (ready.length === 0) return noEndpoint(input)
   const configured = (pool?.l2Advertisements.length ?? 0) + (pool?.bgpAdvertisements.length ?? 0)
   if (configured === 0 && configurationErrors.length > 0) return { ...notInForce(input), certainty: "probable" }
@@ -37,9 +37,9 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
           text: `Create an L2Advertisement or a BGPAdvertisement in namespace ${installNamespace} with ipAddressPools: [${pool.name}]`,
         },
       ],
-      ...misplacedResource(input, ["L2Advertisement", "BGPAdvertisement"]),
+      ...findMisplacedResource(input, ["L2Advertisement", "BGPAdvertisement"]),
     }
-  const interfaces = interfaceMissing(input)
+  const interfaces = explainMissingInterface(input)
   if (interfaces !== undefined) return interfaces
   const byLayer2 = (pool?.l2Advertisements.length ?? 0) > 0 ? explainNoLayer2(input, verdicts) : undefined
   const found = byLayer2 ?? explainNoBgp(input, verdicts)
@@ -50,7 +50,7 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
         cause: "no-speaker",
         certainty: "probable",
         reasons: "no speaker announces it yet",
-        measured: unique(verdicts.flatMap(({ reasons }) => reasons.map(describeServiceReason))).join("; "),
+        measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeServiceReason))).join("; "),
         fix: [{ run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }
 }
@@ -88,7 +88,7 @@ function noEndpoint({ endpoints, service }: DiagnosisInput): Omit<Finding, "effe
   return {
     cause: "no-endpoint-ready",
     reasons: "none of its Pods is ready",
-    measured: `0 of ${plural(endpoints.length, "endpoint")} ready`,
+    measured: `0 of ${pluralize(endpoints.length, "endpoint")} ready`,
     fix: [{ text: "Check the Pods and their readiness probes", run: pods }],
   }
 }

@@ -2,21 +2,21 @@ import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/anno
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { Finding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { list } from "../../words.ts"
-import { missingInterface } from "../interfaces.ts"
+import { formatList } from "../../words.ts"
+import { describeMissingInterface } from "../interfaces.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
-import { layer2ReasonsOf } from "./reasons.ts"
+import { listLayer2Reasons } from "./reasons.ts"
 
 /** Finds an elected node that has none of the named interfaces. */
-export function interfaceMissing(input: DiagnosisInput): Omit<Finding, "effect"> | undefined {
+export function explainMissingInterface(input: DiagnosisInput): Omit<Finding, "effect"> | undefined {
   const found = [...input.announced.verdicts].flatMap(([node, verdict]) =>
-    layer2ReasonsOf(verdict).flatMap((reason) =>
+    listLayer2Reasons(verdict).flatMap((reason) =>
       reason.rule === "interfaces-missing" ? [{ node, missing: reason.interfaces }] : [],
     ),
   )[0]
   if (found === undefined) return undefined
   const { node, missing } = found
-  return { ...missingInterface(input, node, missing), measured: `${node} is elected but cannot answer` }
+  return { ...describeMissingInterface(input, node, missing), measured: `${node} is elected but cannot answer` }
 }
 
 /** Explains why no node announces the Service by layer 2. Returns undefined if the decisions give no reason. */
@@ -25,7 +25,7 @@ export function explainNoLayer2(
   verdicts: readonly ServiceVerdict[],
 ): Omit<Finding, "effect"> | undefined {
   const { installNamespace, pool } = input
-  const reasons = verdicts.flatMap(layer2ReasonsOf)
+  const reasons = verdicts.flatMap(listLayer2Reasons)
   const has = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${installNamespace} edit l2advertisement ${advertisements[0] ?? ""}`
@@ -50,14 +50,16 @@ export function explainNoLayer2(
       reasons: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
       measured: describeLayer2Reason(lacking),
       fix: [
-        { text: `Run the Pods on the same nodes as those of ${list(lacking.services)}, or use separate addresses` },
+        {
+          text: `Run the Pods on the same nodes as those of ${formatList(lacking.services)}, or use separate addresses`,
+        },
       ],
     }
   const others = has("no-advertisement-selects-service")
   if (others !== undefined)
     return {
       cause: "advertisement-for-other-services",
-      reasons: `L2Advertisement ${list(advertisements)} does not select the Service`,
+      reasons: `L2Advertisement ${formatList(advertisements)} does not select the Service`,
       measured: describeLayer2Reason(others),
       fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
     }
@@ -69,7 +71,7 @@ export function explainNoLayer2(
   if (uncovered !== undefined)
     return {
       cause: "advertisement-for-no-node",
-      reasons: `L2Advertisement ${list(advertisements)} selects no node that has a speaker`,
+      reasons: `L2Advertisement ${formatList(advertisements)} selects no node that has a speaker`,
       measured: describeLayer2Reason(uncovered),
       fix: [
         { text: "Correct nodeSelectors", run: edit },

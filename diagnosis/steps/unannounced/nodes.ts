@@ -1,13 +1,13 @@
 import { describeExclusion, type ExclusionReason } from "../../../decisions/announcement/candidates.ts"
-import { canServe, hasLocalTrafficPolicy, endpointNodes } from "../../../decisions/announcement/endpoints.ts"
-import type { Cause, Finding } from "../../diagnosis.ts"
+import { canServe, hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
+import type { DiagnosisCause, Finding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { list, unique, verb } from "../../words.ts"
+import { formatList, deduplicate, conjugate } from "../../words.ts"
 
 const key = (evidence: ExclusionReason): string => (typeof evidence === "string" ? evidence : evidence.kind)
 
 type NodeCause = Extract<
-  Cause,
+  DiagnosisCause,
   | "no-local-endpoint"
   | "node-excluded"
   | "node-network-unavailable"
@@ -44,7 +44,7 @@ export function explainIneligibleNodes(
 ): Omit<Finding, "effect"> {
   const dropped = relevantNodes(input, all)
   const found = new Set([...dropped.values()].map((evidence) => droppedCauses[key(evidence)]))
-  const [cause = "no-speaker"] = unique(Object.values(droppedCauses)).filter((one) => found.has(one))
+  const [cause = "no-speaker"] = deduplicate(Object.values(droppedCauses)).filter((one) => found.has(one))
   const nodes = [...dropped].flatMap(([node, evidence]) => (droppedCauses[key(evidence)] === cause ? [node] : []))
   return {
     ...wordsFor(input, cause, nodes, advertisements),
@@ -60,7 +60,7 @@ function relevantNodes(
   all: ReadonlyMap<string, ExclusionReason>,
 ): ReadonlyMap<string, ExclusionReason> {
   if (!hasLocalTrafficPolicy(service)) return all
-  const hosts = [...endpointNodes(endpoints.filter(canServe))]
+  const hosts = [...listEndpointNodes(endpoints.filter(canServe))]
     .map((node) => [node, all.get(node) ?? "not-a-member"] as const)
     .filter(([, reason]) => reason !== "not-covered")
   return hosts.length > 0 ? new Map(hosts) : all
@@ -87,17 +87,17 @@ function wordsFor(
       }
     case "node-excluded":
       return {
-        reasons: `${list(nodes)} ${verb(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
+        reasons: `${formatList(nodes)} ${conjugate(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
         fix: [{ run: `kubectl label node ${node} node.kubernetes.io/exclude-from-external-load-balancers-` }],
       }
     case "node-network-unavailable":
       return {
-        reasons: `${list(nodes)} ${verb(nodes, "has", "have")} the condition NetworkUnavailable`,
+        reasons: `${formatList(nodes)} ${conjugate(nodes, "has", "have")} the condition NetworkUnavailable`,
         fix: [{ text: "Check the CNI, which sets this condition", run: `kubectl describe node ${node}` }],
       }
     case "node-out-of-service":
       return {
-        reasons: `${list(nodes)} ${verb(nodes, "has", "have")} the taint out-of-service`,
+        reasons: `${formatList(nodes)} ${conjugate(nodes, "has", "have")} the taint out-of-service`,
         fix: [
           {
             text: "Remove the taint when the node is back",
@@ -107,7 +107,7 @@ function wordsFor(
       }
     case "node-drained":
       return {
-        reasons: `${list(nodes)} ${verb(nodes, "is", "are")} drained`,
+        reasons: `${formatList(nodes)} ${conjugate(nodes, "is", "are")} drained`,
         fix: [{ run: `troupe drain ${node} --undo` }],
       }
     case "node-in-other-subnet":
@@ -127,7 +127,7 @@ function wordsFor(
       }
     case "no-speaker":
       return {
-        reasons: `the speaker on ${list(nodes)} is not running or not responding${service.externalTrafficPolicy === "Local" ? ", and no other eligible node has a local endpoint" : ""}`,
+        reasons: `the speaker on ${formatList(nodes)} is not running or not responding${service.externalTrafficPolicy === "Local" ? ", and no other eligible node has a local endpoint" : ""}`,
         fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }
   }

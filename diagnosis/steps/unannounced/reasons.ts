@@ -3,14 +3,14 @@ import type { Layer2Reason } from "../../../decisions/announcement/layer2-reason
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 
 /** Returns the reasons of a node's layer 2 decision. The list is empty if the Service was rejected before that. */
-export const layer2ReasonsOf = (verdict: ServiceVerdict | undefined): readonly Layer2Reason[] =>
+export const listLayer2Reasons = (verdict: ServiceVerdict | undefined): readonly Layer2Reason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.layer2.reasons : []
 /** Returns the reasons of a node's BGP decision. The list is empty if the Service was rejected before that. */
-export const bgpReasonsOf = (verdict: ServiceVerdict | undefined): readonly BgpReason[] =>
+export const listBgpReasons = (verdict: ServiceVerdict | undefined): readonly BgpReason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : []
 
 /** Returns the candidates of the layer 2 election in fail-over order. */
-export const candidatesOf = (verdict: ServiceVerdict | undefined): readonly string[] =>
-  layer2ReasonsOf(verdict).flatMap((reason) =>
+export const listCandidates = (verdict: ServiceVerdict | undefined): readonly string[] =>
+  listLayer2Reasons(verdict).flatMap((reason) =>
     reason.rule === "election" ? reason.candidates.map(({ node }) => node) : [],
   )

@@ -1,22 +1,22 @@
 import type { NamespaceFacts, NodeFacts, SpeakerPodFacts, Taint } from "../../../config/facts.ts"
 import { parseIp } from "../../../protocols/ip.ts"
-import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../json.ts"
 
 /** Converts a Node to facts. Like all converters in this folder, it never throws. */
 
-export function nodeFacts(node: JsonObject): NodeFacts {
-  const metadata = objectAt(node, "metadata")
-  const status = objectAt(node, "status")
+export function toNodeFacts(node: JsonObject): NodeFacts {
+  const metadata = getObjectAt(node, "metadata")
+  const status = getObjectAt(node, "status")
   const addressesOfType = (wanted: string) =>
-    listOf(status["addresses"])
+    asArray(status["addresses"])
       .filter(isObject)
-      .flatMap(({ type, address }) => (type === wanted ? (parseIp(textOf(address)) ?? []) : []))
+      .flatMap(({ type, address }) => (type === wanted ? (parseIp(asString(address)) ?? []) : []))
   const externalIPs = addressesOfType("ExternalIP")
-  const taints = taintsOf(objectAt(node, "spec"))
+  const taints = taintsOf(getObjectAt(node, "spec"))
   return {
-    name: textOf(metadata["name"]),
-    labels: textMap(metadata["labels"]),
-    networkUnavailable: listOf(status["conditions"])
+    name: asString(metadata["name"]),
+    labels: asStringMap(metadata["labels"]),
+    networkUnavailable: asArray(status["conditions"])
       .filter(isObject)
       .some(({ type, status }) => type === "NetworkUnavailable" && status === "True"),
     internalIPs: addressesOfType("InternalIP"),
@@ -27,21 +27,21 @@ export function nodeFacts(node: JsonObject): NodeFacts {
 
 /** Returns the taints sorted and without `timeAdded`. */
 function taintsOf(spec: JsonObject): readonly Taint[] {
-  const taints = listOf(spec["taints"])
+  const taints = asArray(spec["taints"])
     .filter(isObject)
-    .map(({ key, value, effect }) => ({ key: textOf(key), value: textOf(value), effect: textOf(effect) }))
+    .map(({ key, value, effect }) => ({ key: asString(key), value: asString(value), effect: asString(effect) }))
   const order = ({ key, effect }: Taint) => `${key} ${effect}`
   return taints.sort((a, b) => (order(a) < order(b) ? -1 : 1))
 }
 
 /** Converts a Namespace to facts. */
-export function namespaceFacts(namespace: JsonObject): NamespaceFacts {
-  const metadata = objectAt(namespace, "metadata")
-  return { name: textOf(metadata["name"]), labels: textMap(metadata["labels"]) }
+export function toNamespaceFacts(namespace: JsonObject): NamespaceFacts {
+  const metadata = getObjectAt(namespace, "metadata")
+  return { name: asString(metadata["name"]), labels: asStringMap(metadata["labels"]) }
 }
 
 /** Converts a speaker Pod to facts. Returns undefined while it has no IP address. */
-export function speakerPodFacts(pod: JsonObject): SpeakerPodFacts | undefined {
-  const podIP = textOf(objectAt(pod, "status")["podIP"])
-  return podIP === "" ? undefined : { name: textOf(objectAt(pod, "metadata")["name"]), podIP }
+export function toSpeakerPodFacts(pod: JsonObject): SpeakerPodFacts | undefined {
+  const podIP = asString(getObjectAt(pod, "status")["podIP"])
+  return podIP === "" ? undefined : { name: asString(getObjectAt(pod, "metadata")["name"]), podIP }
 }

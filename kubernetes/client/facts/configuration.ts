@@ -10,8 +10,8 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Collection, metallbCollection } from "../collections.ts"
 import type { Feed } from "../feed.ts"
 import type { JsonObject } from "../json.ts"
-import type { Log } from "../log.ts"
-import { resourceFacts } from "./resource.ts"
+import type { ClientLog } from "../log.ts"
+import { toResourceFacts } from "./resource.ts"
 
 /** The custom resources that make up the configuration, by their name in `ConfigurationFacts`. */
 export const configurationCollections = (namespace: string) =>
@@ -34,9 +34,9 @@ export type ResourceFeeds = { readonly [K in keyof Resources]: Feed<ResourceFact
  * Returns the cache converter of a custom resource. An object that violates the schema is logged, and its last valid
  * version stays.
  */
-export function keepResource({ kind }: Collection<ConfigurationKind>, log: Log) {
+export function createResourceReader({ kind }: Collection<ConfigurationKind>, log: ClientLog) {
   return (object: JsonObject, previous: ResourceFacts | undefined): ResourceFacts | undefined => {
-    const facts = resourceFacts(object, kind)
+    const facts = toResourceFacts(object, kind)
     if (facts.ok) return facts.value
     for (const { path, rule } of facts.error.slice(0, 10))
       log.error(
@@ -46,7 +46,7 @@ export function keepResource({ kind }: Collection<ConfigurationKind>, log: Log) 
   }
 }
 
-export function configurationFacts(
+export function toConfigurationFacts(
   resources: ResourceFeeds,
   nodes: Feed<NodeFacts>,
   namespaces: Feed<NamespaceFacts>,

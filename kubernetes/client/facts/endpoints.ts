@@ -1,5 +1,14 @@
 import type { Endpoint, ServiceKey } from "../../../config/facts.ts"
-import { isObject, type JsonObject, listOf, objectAt, optionalFlag, optionalText, textOf, textsOf } from "../json.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  pickOptionalBoolean,
+  pickOptionalString,
+  asString,
+  asStringArray,
+} from "../json.ts"
 
 /** One EndpointSlice: part of a Service's endpoints. */
 export interface SliceFacts {
@@ -8,23 +17,23 @@ export interface SliceFacts {
 }
 
 /** Converts an EndpointSlice to facts. Returns undefined if it lacks the service-name label. */
-export function sliceFacts(slice: JsonObject): SliceFacts | undefined {
-  const metadata = objectAt(slice, "metadata")
-  const service = textOf(objectAt(metadata, "labels")["kubernetes.io/service-name"])
+export function toSliceFacts(slice: JsonObject): SliceFacts | undefined {
+  const metadata = getObjectAt(slice, "metadata")
+  const service = asString(getObjectAt(metadata, "labels")["kubernetes.io/service-name"])
   if (service === "") return undefined
   const tcpPorts = tcpPortsOf(slice)
   return {
-    service: `${textOf(metadata["namespace"])}/${service}`,
-    endpoints: listOf(slice["endpoints"])
+    service: `${asString(metadata["namespace"])}/${service}`,
+    endpoints: asArray(slice["endpoints"])
       .filter(isObject)
       .map((endpoint) => {
-        const conditions = objectAt(endpoint, "conditions")
+        const conditions = getObjectAt(endpoint, "conditions")
         return {
-          addresses: textsOf(endpoint["addresses"]),
-          ...optionalText("nodeName", endpoint["nodeName"]),
+          addresses: asStringArray(endpoint["addresses"]),
+          ...pickOptionalString("nodeName", endpoint["nodeName"]),
           ...(tcpPorts.length === 0 ? {} : { tcpPorts }),
-          ...optionalFlag("ready", conditions["ready"]),
-          ...optionalFlag("serving", conditions["serving"]),
+          ...pickOptionalBoolean("ready", conditions["ready"]),
+          ...pickOptionalBoolean("serving", conditions["serving"]),
         }
       }),
   }
@@ -32,7 +41,7 @@ export function sliceFacts(slice: JsonObject): SliceFacts | undefined {
 
 /** Returns the slice's numbered TCP ports. The protocol defaults to TCP. */
 const tcpPortsOf = (slice: JsonObject): readonly number[] =>
-  listOf(slice["ports"])
+  asArray(slice["ports"])
     .filter(isObject)
     .filter(({ protocol = "TCP" }) => protocol === "TCP")
     .flatMap(({ port }) => (typeof port === "number" ? [port] : []))

@@ -1,6 +1,6 @@
 import type { SecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
-import { type JsonObject, objectAt, textOf } from "../json.ts"
+import { type JsonObject, getObjectAt, asString } from "../json.ts"
 
 const maxCachedPasswords = 1000
 
@@ -8,15 +8,15 @@ const maxCachedPasswords = 1000
  * Returns the cache converter of Secrets, which keeps only name, type and a `kubernetes.io/basic-auth` password. An
  * unchanged password keeps its object identity, even if the Secret is recreated, so no session is reset.
  */
-export function keepSecret(): (secret: JsonObject) => SecretFacts {
+export function createSecretReader(): (secret: JsonObject) => SecretFacts {
   const last = new Map<string, SecretText>()
   return (secret) => {
-    const name = textOf(objectAt(secret, "metadata")["name"])
-    const type = textOf(secret["type"])
+    const name = asString(getObjectAt(secret, "metadata")["name"])
+    const type = asString(secret["type"])
     if (type !== "kubernetes.io/basic-auth") return { name, type }
-    const encoded = objectAt(secret, "data")["password"]
+    const encoded = getObjectAt(secret, "data")["password"]
     if (encoded === undefined) return { name, type }
-    const text = Buffer.from(textOf(encoded), "base64").toString()
+    const text = Buffer.from(asString(encoded), "base64").toString()
     const before = last.get(name)
     const password = before?.holds(text) ? before : new SecretText(text)
     last.delete(name)

@@ -2,49 +2,49 @@ import type { ServiceCondition, ServiceFacts } from "../../../config/facts.ts"
 import {
   isObject,
   type JsonObject,
-  listOf,
-  numberOf,
-  objectAt,
-  optionalText,
-  textMap,
-  textOf,
-  textsOf,
+  asArray,
+  asNumber,
+  getObjectAt,
+  pickOptionalString,
+  asStringMap,
+  asString,
+  asStringArray,
 } from "../json.ts"
 
 /** Converts a Service to facts. Missing or malformed fields become empty values. */
-export function serviceFacts(service: JsonObject): ServiceFacts {
-  const metadata = objectAt(service, "metadata")
-  const spec = objectAt(service, "spec")
-  const namespace = textOf(metadata["namespace"])
-  const name = textOf(metadata["name"])
-  const clusterIPs = textsOf(spec["clusterIPs"])
-  const clusterIP = textOf(spec["clusterIP"])
-  const externalIPs = textsOf(spec["externalIPs"])
+export function toServiceFacts(service: JsonObject): ServiceFacts {
+  const metadata = getObjectAt(service, "metadata")
+  const spec = getObjectAt(service, "spec")
+  const namespace = asString(metadata["namespace"])
+  const name = asString(metadata["name"])
+  const clusterIPs = asStringArray(spec["clusterIPs"])
+  const clusterIP = asString(spec["clusterIP"])
+  const externalIPs = asStringArray(spec["externalIPs"])
   const conditions = serviceConditions(service)
   return {
     key: `${namespace}/${name}`,
     namespace,
     name,
-    uid: textOf(metadata["uid"]),
-    resourceVersion: textOf(metadata["resourceVersion"]),
-    labels: textMap(metadata["labels"]),
-    annotations: textMap(metadata["annotations"]),
-    type: textOf(spec["type"]),
-    ...optionalText("loadBalancerClass", spec["loadBalancerClass"]),
-    ...optionalText("loadBalancerIP", spec["loadBalancerIP"]),
+    uid: asString(metadata["uid"]),
+    resourceVersion: asString(metadata["resourceVersion"]),
+    labels: asStringMap(metadata["labels"]),
+    annotations: asStringMap(metadata["annotations"]),
+    type: asString(spec["type"]),
+    ...pickOptionalString("loadBalancerClass", spec["loadBalancerClass"]),
+    ...pickOptionalString("loadBalancerIP", spec["loadBalancerIP"]),
     clusterIPs: clusterIPs.length > 0 || clusterIP === "" ? clusterIPs : [clusterIP],
     ...(externalIPs.length > 0 && { externalIPs }),
-    ipFamilies: textsOf(spec["ipFamilies"]),
-    ipFamilyPolicy: textOf(spec["ipFamilyPolicy"]),
-    externalTrafficPolicy: textOf(spec["externalTrafficPolicy"]),
-    selector: textMap(spec["selector"]),
-    ports: listOf(spec["ports"])
+    ipFamilies: asStringArray(spec["ipFamilies"]),
+    ipFamilyPolicy: asString(spec["ipFamilyPolicy"]),
+    externalTrafficPolicy: asString(spec["externalTrafficPolicy"]),
+    selector: asStringMap(spec["selector"]),
+    ports: asArray(spec["ports"])
       .filter(isObject)
-      .map((port) => ({ protocol: textOf(port["protocol"]) || "TCP", port: numberOf(port["port"]) })),
-    ingress: listOf(objectAt(service, "status", "loadBalancer")["ingress"])
+      .map((port) => ({ protocol: asString(port["protocol"]) || "TCP", port: asNumber(port["port"]) })),
+    ingress: asArray(getObjectAt(service, "status", "loadBalancer")["ingress"])
       .filter(isObject)
-      .map((entry) => ({ ip: textOf(entry["ip"]) })),
-    ...optionalText("foreignStatusWriter", foreignStatusWriter(metadata)),
+      .map((entry) => ({ ip: asString(entry["ip"]) })),
+    ...pickOptionalString("foreignStatusWriter", foreignStatusWriter(metadata)),
     ...(Object.keys(conditions).length > 0 && { conditions }),
   }
 }
@@ -53,17 +53,17 @@ export function serviceFacts(service: JsonObject): ServiceFacts {
 const ownManagers = new Set(["troupe", "controller"])
 
 const foreignStatusWriter = ({ managedFields }: JsonObject): string | undefined =>
-  listOf(managedFields)
-    .filter((entry) => "f:ingress" in objectAt(entry, "fieldsV1", "f:status", "f:loadBalancer"))
-    .map((entry) => textOf(objectAt(entry)["manager"]))
+  asArray(managedFields)
+    .filter((entry) => "f:ingress" in getObjectAt(entry, "fieldsV1", "f:status", "f:loadBalancer"))
+    .map((entry) => asString(getObjectAt(entry)["manager"]))
     .find((manager) => !ownManagers.has(manager))
 
 function serviceConditions(service: JsonObject): Readonly<Record<string, ServiceCondition>> {
-  const found = listOf(objectAt(service, "status")["conditions"]).filter(isObject)
+  const found = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
   return Object.fromEntries(
     found.flatMap(({ type, status, reason, message }) =>
       typeof type === "string" && (status === "True" || status === "False" || status === "Unknown")
-        ? [[type, { status, reason: textOf(reason), message: textOf(message) }] as const]
+        ? [[type, { status, reason: asString(reason), message: asString(message) }] as const]
         : [],
     ),
   )

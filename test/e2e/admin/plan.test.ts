@@ -5,10 +5,10 @@ import { stringify } from "yaml"
 import type { Explanation } from "../../../admin/planning/explain.ts"
 import type { Plan } from "../../../admin/planning/plan.ts"
 import * as actions from "../../../lab/actions.ts"
-import type { KubeObject } from "../../../lab/kube.ts"
+import type { LabObject } from "../../../lab/kube.ts"
 import { startLab } from "../../../lab/lab.ts"
-import { kubeconfigPath, layout } from "../../../lab/layout.ts"
-import { configuration } from "../../../lab/objects.ts"
+import { getKubeconfigPath, createLabLayout } from "../../../lab/layout.ts"
+import { buildLabConfiguration } from "../../../lab/objects.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -24,15 +24,15 @@ const troupe = <T>(...args: readonly string[]): Promise<T> =>
 
 test("real speakers and a real router behave as explain and plan predict", async (t) => {
   t.timeout(300_000)
-  const lab = await startLab(layout(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startLab(createLabLayout(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
-    await actions.speakersAgree(lab)
+    await actions.waitForSpeakersToAgree(lab)
     const web = await actions.addService(lab, "web")
     const shop = await actions.addService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
-    const leader = await actions.arpAnswerer(lab, web)
-    await actions.routedVia(lab, `${shop}/32`, names)
+    const leader = await actions.waitForArpReply(lab, web)
+    await actions.waitForRoute(lab, `${shop}/32`, names)
 
     const explain = (name: string) =>
       troupe<Explanation & { readonly live: readonly { node: string; layer2: boolean; bgp: boolean }[] }>(
@@ -56,7 +56,7 @@ test("real speakers and a real router behave as explain and plan predict", async
 
     // Halve the pool, and stop announcing from two nodes.
     const [gone = "", ...rest] = names
-    const changed = configuration(lab.layout).flatMap((object): KubeObject[] => {
+    const changed = buildLabConfiguration(lab.layout).flatMap((object): LabObject[] => {
       const { kind, metadata } = object
       if (kind === "IPAddressPool" && metadata.name === "segment")
         return [{ ...object, spec: { addresses: ["192.0.2.207-192.0.2.219"] } }]
@@ -67,7 +67,7 @@ test("real speakers and a real router behave as explain and plan predict", async
     })
     const file = path.join(lab.layout.directory, "change.yaml")
     fs.writeFileSync(file, changed.map((object) => stringify(object)).join("---\n"))
-    const planned = await troupe<Plan>("plan", "-f", file, "--kubeconfig", kubeconfigPath(lab.layout))
+    const planned = await troupe<Plan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
     t.true(planned.valid)
     const [forShop, forWeb] = planned.services
     t.deepEqual([forShop?.service, forWeb?.service], ["default/shop", "default/web"])
@@ -76,12 +76,12 @@ test("real speakers and a real router behave as explain and plan predict", async
     for (const object of changed) await lab.kube.apply(object)
     const next = forWeb?.addresses.after[0] ?? ""
     await until("the planned address", 30_000, async () =>
-      (await actions.addressOf(lab, "web")) === next ? next : undefined,
+      (await actions.waitForAddress(lab, "web")) === next ? next : undefined,
     )
-    await actions.answered(lab, next)
-    t.is(await actions.arpAnswerer(lab, next), forWeb?.announcements.layer2.after ?? "nobody")
-    await actions.routedVia(lab, `${shop}/32`, rest)
-    const after = await troupe<Plan>("plan", "-f", file, "--kubeconfig", kubeconfigPath(lab.layout))
+    await actions.waitForHttpResponse(lab, next)
+    t.is(await actions.waitForArpReply(lab, next), forWeb?.announcements.layer2.after ?? "nobody")
+    await actions.waitForRoute(lab, `${shop}/32`, rest)
+    const after = await troupe<Plan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
     t.deepEqual([after.services, after.objects.map(({ change }) => change)], [[], ["none", "none"]])
   } finally {
     await lab.stop()

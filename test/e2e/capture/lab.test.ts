@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
-import { addService, applyConfiguration, arpAnswerer, speakersAgree } from "../../../lab/actions.ts"
+import { addService, applyConfiguration, waitForArpReply, waitForSpeakersToAgree } from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
@@ -10,12 +10,12 @@ const live = labTest("tcpdump", "tshark")
 
 live("capture records an ARP request and reply on the announcing node, and BGP messages with a peer", async (t) => {
   t.timeout(180_000)
-  const lab = await startLab(layout(`capture-${process.pid}`, 2), { report: () => undefined })
+  const lab = await startLab(createLabLayout(`capture-${process.pid}`, 2), { report: () => undefined })
   t.teardown(() => lab.stop())
   await applyConfiguration(lab)
   const ip = await addService(lab, "web")
-  await speakersAgree(lab)
-  const leader = await arpAnswerer(lab, ip)
+  await waitForSpeakersToAgree(lab)
+  const leader = await waitForArpReply(lab, ip)
   const read = (file: string, filter: string): string =>
     spawnSync("tcpdump", ["-n", "-r", file, ...filter.split(" ")], { encoding: "utf8" }).stdout
 
@@ -42,7 +42,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     const curl = ["netns", "exec", lab.layout.client.namespace, "curl", "--max-time", "1"]
     spawnSync("ip", [...curl, `http://${ip}:7946/`])
     spawnSync("ip", [...curl, "--local-port", "7946", `http://${ip}/`])
-    await arpAnswerer(lab, ip)
+    await waitForArpReply(lab, ip)
   })
   t.is(read(file, `tcp and host ${lab.layout.client.address}`), "")
   t.not(read(file, "udp port 7946"), "", "gossip is captured")

@@ -1,7 +1,7 @@
 import ava, { type ExecutionContext } from "ava"
 import * as actions from "../../../lab/actions.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
-import { troupe } from "../../../lab/processes.ts"
+import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { UserError } from "../../../common/user-error.ts"
@@ -13,21 +13,21 @@ import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequi
 import { requires } from "../../support/requires.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
-import { clusterMissing } from "../../../dev-cluster/needs.ts"
+import { findMissingRequirements } from "../../../dev-cluster/needs.ts"
 import { startPrometheus } from "./prometheus.ts"
-import { type SteadyClient, hasReusedPort, steadyClient } from "../../../dev-cluster/steady-client.ts"
+import { type SteadyClient, hasReusedPort, startSteadyClient } from "../../../dev-cluster/steady-client.ts"
 import {
-  addService,
-  application,
-  configure,
+  addClusterService,
+  buildDemoDeployment,
+  configureCluster,
   installTroupe,
   restartSpeakers,
-  troupeIn,
+  runTroupe,
 } from "../../../dev-cluster/troupe.ts"
 
 // All tests share one cluster and run in order. Each depends on the state that the previous one left.
 
-const missing = await clusterMissing()
+const missing = await findMissingRequirements()
 const withCluster = requires(frrSidecar, "prometheus", kubernetesBuild, frrK8sBuild, () => missing)
 let cluster: DevCluster
 let web: { readonly ipv4: string; readonly ipv6: string }
@@ -42,7 +42,7 @@ function test(name: string, minutes: number, body: (t: ExecutionContext) => Prom
 
 /** Sends requests to the addresses during `work`, and returns their results. */
 async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly SteadyClient[]> {
-  const clients = ips.map((ip) => steadyClient(cluster.layout.client.namespace, ip))
+  const clients = ips.map((ip) => startSteadyClient(cluster.layout.client.namespace, ip))
   try {
     for (const { results } of clients) await until("the first answer", 10_000, async () => results.length > 0)
     await work()
@@ -60,9 +60,9 @@ test("on a real cluster, the Pods of every node serve a Service over IPv4 and IP
   cluster = await startCluster({ name: `test${process.pid}`, frr: true, onProgress: log })
   await installTroupe(cluster, "--set", "controller.deadNodes=fence")
   log("Troupe is installed")
-  await cluster.apply([application(cluster.layout.nodes.length)])
-  await configure(cluster)
-  web = await addService(cluster, "web")
+  await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
+  await configureCluster(cluster)
+  web = await addClusterService(cluster, "web")
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   log(`${web.ipv4} and ${web.ipv6} are answered`)
   t.pass()
@@ -81,11 +81,11 @@ test("the webhook rejects a pool that overlaps another", 1, async (t) => {
 
 test("the router has a route to each node, and `troupe status` in a speaker's Pod shows the session", 2, async (t) => {
   const names = cluster.layout.nodes.map(({ name }) => name)
-  shop = await addService(cluster, "shop", "routed")
-  await actions.routedVia(cluster, `${shop.ipv4}/32`, names)
-  await actions.routedVia(cluster, `${shop.ipv6}/128`, names)
+  shop = await addClusterService(cluster, "shop", "routed")
+  await actions.waitForRoute(cluster, `${shop.ipv4}/32`, names)
+  await actions.waitForRoute(cluster, `${shop.ipv6}/128`, names)
   for (const ip of [shop.ipv4, shop.ipv6]) await waitForAllBackends(cluster, ip)
-  t.regex(await troupeIn(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
+  t.regex(await runTroupe(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
 })
 
 test("a speaker's token writes only its own node's report, and capture needs an RBAC permission", 2, async (t) => {
@@ -118,8 +118,8 @@ test("a speaker's token writes only its own node's report, and capture needs an 
       /^Unauthorized/,
     )
   const capture = ["capture", web.ipv4, "--packets=1", "--write=/dev/null"]
-  await troupeIn(cluster, ...capture)
-  const { command, args } = troupe(...capture, "--nodes=node-1", `--kubeconfig=${cluster.kubeconfig}`)
+  await runTroupe(cluster, ...capture)
+  const { command, args } = buildTroupeCommand(...capture, "--nodes=node-1", `--kubeconfig=${cluster.kubeconfig}`)
   const captured = await run(command, args, { timeoutMs: 60_000 })
   t.is(captured.code, 0, captured.error)
 })
@@ -141,12 +141,12 @@ async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [st
     const [client] = await underLoad([shop.ipv4], async () => {
       await installTroupe(cluster, "--reset-then-reuse-values", "--set", value)
       for (const prefix of [`${shop.ipv4}/32`, `${shop.ipv6}/128`])
-        await actions.routedVia(cluster, prefix, names, 60_000)
+        await actions.waitForRoute(cluster, prefix, names, 60_000)
     })
     t.log(`${value}: ${client?.summary()}`)
     t.deepEqual(client?.failed(), [])
     // FRR reports its routes to frr-k8s every 30 seconds.
-    await until("a session with all its routes", 60_000, () => succeeds(troupeIn(cluster, "status", "bgp")))
+    await until("a session with all its routes", 60_000, () => succeeds(runTroupe(cluster, "status", "bgp")))
   }
 }
 
@@ -225,12 +225,12 @@ test(
   "after a power loss of the announcing node, clients recover quickly and new Services get addresses",
   3,
   async (t) => {
-    const leader = await actions.arpAnswerer(cluster, web.ipv4)
+    const leader = await actions.waitForArpReply(cluster, web.ipv4)
     let offMs = 0
     const [client] = await underLoad([web.ipv4], async () => {
       offMs = performance.now()
       await cluster.powerOff(leader)
-      await actions.arpAnswerer(cluster, web.ipv4, { not: leader })
+      await actions.waitForArpReply(cluster, web.ipv4, { not: leader })
       await new Promise((resolve) => setTimeout(resolve, 10_000))
     })
     const failed = (client?.failed() ?? []).filter((one, _, all) => !hasReusedPort(one, all))
@@ -239,7 +239,7 @@ test(
     t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")
 
     const began = performance.now()
-    const ips = await addService(cluster, "late")
+    const ips = await addClusterService(cluster, "late")
     t.log(`a new Service had ${ips.ipv4} after ${((performance.now() - began) / 1000).toFixed(1)} s`)
     await assertExitCode(t, cluster, 0, "diagnose", "web")
     await cluster.powerOn(leader)

@@ -3,12 +3,12 @@ import { readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { until } from "../../../lab/wait.ts"
 import { leftovers } from "../../support/lab/support.ts"
-import { clusterMissing } from "../../../dev-cluster/needs.ts"
+import { findMissingRequirements } from "../../../dev-cluster/needs.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const name = `command${process.pid}`
-const missing = await clusterMissing()
+const missing = await findMissingRequirements()
 const test = requires(namespaces, kubernetesBuild, () => missing).serial
 
 /** `npm run cluster -- …` */

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url"
 import type { ExecutionContext } from "ava"
-import { imageName } from "../../../deploy/image/image.ts"
+import { getImageName } from "../../../deploy/image/image.ts"
 import type { DevCluster } from "../../../dev-cluster/cluster.ts"
 import { run } from "../../../lab/run.ts"
 import { service } from "../diagnose/broken-services.ts"
@@ -31,7 +31,7 @@ const dnsPod = {
     containers: [
       {
         name: "dns",
-        image: imageName(),
+        image: getImageName(),
         command: ["/bin/node", "--eval", 'dgram.createSocket("udp4").bind(5353); net.createServer().listen(5353)'],
         readinessProbe: { tcpSocket: { port: 5353 }, periodSeconds: 1 },
       },

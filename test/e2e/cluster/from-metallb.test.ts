@@ -3,15 +3,20 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import ava, { type ExecutionContext } from "ava"
 import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
-import { imageName } from "../../../deploy/image/image.ts"
+import { getImageName } from "../../../deploy/image/image.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { until } from "../../../lab/wait.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
-import { clusterMissing } from "../../../dev-cluster/needs.ts"
-import { steadyClient } from "../../../dev-cluster/steady-client.ts"
-import { addService, application, configure, speakersReady } from "../../../dev-cluster/troupe.ts"
+import { findMissingRequirements } from "../../../dev-cluster/needs.ts"
+import { startSteadyClient } from "../../../dev-cluster/steady-client.ts"
+import {
+  addClusterService,
+  buildDemoDeployment,
+  configureCluster,
+  waitForSpeakers,
+} from "../../../dev-cluster/troupe.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { kubernetesVersion } from "../../../dev-cluster/programs/build.ts"
@@ -27,7 +32,7 @@ const waiting = ["--wait", "--timeout=150s"]
 /** Of a user: Troupe, its upgrade or its end must leave them as they are. */
 const kept = "ipaddresspools,l2advertisements,bgppeers,bgpadvertisements,frrconfigurations"
 
-const missing = await clusterMissing()
+const missing = await findMissingRequirements()
 const withCluster = requires(namespaces, kubernetesBuild, () => missing)
 const metallbImage = "metallb.invalid/speaker:v0.16.1"
 const scratch = mkdtempSync(path.join(tmpdir(), "troupe-installed-metallb-"))
@@ -61,7 +66,7 @@ async function objectsOfTheUser(): Promise<string> {
 
 /** Ten requests a second to each address, while the work is done and until all have been answered some seconds more. */
 async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>): Promise<void> {
-  const clients = [web.ipv4, web.ipv6].map((ip) => steadyClient(cluster.layout.client.namespace, ip))
+  const clients = [web.ipv4, web.ipv6].map((ip) => startSteadyClient(cluster.layout.client.namespace, ip))
   try {
     for (const { results } of clients) await until("the first answer", 10_000, async () => results.length > 0)
     await work()
@@ -81,12 +86,12 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
   cluster = await startCluster({ name: `from${process.pid}`, nodes: 2, onProgress: (line) => t.log(line) })
   // migrate check tells MetalLB from Troupe by the image's name.
   for (const { name } of cluster.layout.nodes)
-    await cluster.inNode(name, "ctr", ["--namespace=k8s.io", "images", "tag", imageName(), metallbImage])
+    await cluster.inNode(name, "ctr", ["--namespace=k8s.io", "images", "tag", getImageName(), metallbImage])
   cpSync(new URL("installed-metallb", import.meta.url), metallb, { recursive: true })
   cpSync(`${deploy}crds`, `${metallb}/templates/crds`, { recursive: true })
   await helm("install", metallb, "--create-namespace", "--set", `x-image=${metallbImage}`, ...waiting)
   await cluster.apply([
-    application(2),
+    buildDemoDeployment(2),
     {
       apiVersion: "frrk8s.metallb.io/v1beta1",
       kind: "FRRConfiguration",
@@ -94,8 +99,8 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
       spec: { bgp: { routers: [{ asn: 64_512 }] } },
     },
   ])
-  await configure(cluster)
-  web = await addService(cluster, "web")
+  await configureCluster(cluster)
+  web = await addClusterService(cluster, "web")
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   objects = await objectsOfTheUser()
   t.regex(objects, /FRRConfiguration +own/)
@@ -157,7 +162,7 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   t.notRegex(rendered, /image: .*v0\.13\.12/)
 
   await helm("rollback", "1")
-  await speakersReady(cluster)
+  await waitForSpeakers(cluster)
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
 })
 
@@ -206,7 +211,7 @@ const addressesOfServices = () => cluster.kubectl(["get", "services", "--output=
 test("as a subchart: migrate check says to change the dependency, and nothing is lost there and back", async (t) => {
   const before = { web, objects }
   await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
-  web = await addService(cluster, "of-parent", "parent")
+  web = await addClusterService(cluster, "of-parent", "parent")
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   objects = await objectsOfTheUser()
   const addresses = await addressesOfServices()
@@ -222,7 +227,7 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
 
   await nothingIsLost(t, async () => {
     await helm("upgrade", parentChart("troupe", chart), ...waiting)
-    await speakersReady(cluster)
+    await waitForSpeakers(cluster)
     t.regex(
       await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]),
       /--ignore-exclude-lb/,
@@ -254,7 +259,7 @@ async function removeReleaseAndCrds(): Promise<void> {
 
 async function expectWorkingService(t: ExecutionContext): Promise<void> {
   await until("the pool", 60_000, () => succeeds(inSystem("get", "ipaddresspool", "from-values")))
-  const { ipv4 } = await addService(cluster, "web")
+  const { ipv4 } = await addClusterService(cluster, "web")
   t.is(ipv4, "192.0.2.240")
   await waitForAllBackends(cluster, ipv4)
 }

@@ -1,18 +1,18 @@
-import type { Cause } from "../../../diagnosis/diagnosis.ts"
-import type { KubeObject } from "../../../lab/kube.ts"
-import type { Layout } from "../../../lab/layout.ts"
+import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
+import type { LabObject } from "../../../lab/kube.ts"
+import type { LabLayout } from "../../../lab/layout.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 /** A Service that is broken by its configuration. Services that must get an address first have names that sort first. */
 export interface BrokenService {
-  readonly cause: Cause
+  readonly cause: DiagnosisCause
   /** The expected first line after the name. `ADDRESS` is a placeholder for the Service's address. */
   readonly line: string
-  readonly objects: readonly KubeObject[]
+  readonly objects: readonly LabObject[]
 }
 
-const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"): KubeObject => ({
+const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"): LabObject => ({
   apiVersion: `metallb.io/${version}`,
   kind,
   metadata: { name, namespace: systemNamespace },
@@ -20,16 +20,16 @@ const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"):
 })
 
 /** A pool without automatic assignment. */
-export const pool = (name: string, address: string, more: object = {}): KubeObject =>
+export const pool = (name: string, address: string, more: object = {}): LabObject =>
   custom("IPAddressPool", name, { addresses: [address], autoAssign: false, ...more })
 
-export const layer2 = (name: string, more: object = {}): KubeObject =>
+export const layer2 = (name: string, more: object = {}): LabObject =>
   custom("L2Advertisement", name, { ipAddressPools: [name], ...more })
 
-export const bgp = (name: string, more: object = {}): KubeObject =>
+export const bgp = (name: string, more: object = {}): LabObject =>
   custom("BGPAdvertisement", name, { ipAddressPools: [name], ...more })
 
-export const peer = (name: string, more: object): KubeObject =>
+export const peer = (name: string, more: object): LabObject =>
   custom("BGPPeer", name, { myASN: 64512, peerASN: 64999, ...more }, "v1beta2")
 
 interface ServiceOptions {
@@ -42,7 +42,7 @@ interface ServiceOptions {
 export const service = (
   name: string,
   { annotations = {}, labels = {}, spec = {} }: ServiceOptions = {},
-): KubeObject => ({
+): LabObject => ({
   apiVersion: "v1",
   kind: "Service",
   metadata: {
@@ -60,7 +60,7 @@ interface At {
   readonly ready?: boolean
 }
 
-export const slice = (name: string, endpoints: readonly At[], port = 80): KubeObject => ({
+export const slice = (name: string, endpoints: readonly At[], port = 80): LabObject => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
   metadata: { name: `${name}-own`, namespace: "default", labels: { "kubernetes.io/service-name": name } },
@@ -80,7 +80,7 @@ const unusedAddress = "192.0.2.99"
 
 const own = { spec: { selector: null } }
 
-export function brokenServices({ nodes, client, router }: Layout): Readonly<Record<string, BrokenService>> {
+export function brokenServices({ nodes, client, router }: LabLayout): Readonly<Record<string, BrokenService>> {
   const [first, second] = nodes
   const at = (name: string, index: number) => nodes[index]?.address ?? name
   const everywhere = nodes.map(({ name, address }) => ({ node: name, address }))

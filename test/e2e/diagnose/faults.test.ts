@@ -1,11 +1,11 @@
 // Injects faults into a lab. `troupe diagnose` must name each one, and pass after the repair.
 import type { ExecutionContext } from "ava"
-import { reachable } from "../../../decisions/service-conditions.ts"
+import { reachableCondition } from "../../../decisions/service-conditions.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
-import { isObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import * as actions from "../../../lab/actions.ts"
-import { hostOf, type Lab, startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
+import { getNodeHost, type Lab, startLab } from "../../../lab/lab.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { brokenServices } from "./broken-services.ts"
@@ -18,14 +18,14 @@ const only = process.env["FAULTS"]
 
 test("diagnose names each injected fault", async (t) => {
   t.timeout(300_000)
-  const lab = await startLab(layout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startLab(createLabLayout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
-    await actions.speakersAgree(lab)
+    await actions.waitForSpeakersToAgree(lab)
     const web = await actions.addService(lab, "web")
     const shop = await actions.addService(lab, "shop", "routed")
     const nodes = lab.layout.nodes.map(({ name }) => name)
-    await actions.routedVia(lab, `${shop}/32`, nodes)
+    await actions.waitForRoute(lab, `${shop}/32`, nodes)
     const withoutReply = await withoutReplies(lab)
     if (only === undefined) await sideBySide(t, lab)
     await oneByOne(t, lab, web, withoutReply)
@@ -37,16 +37,18 @@ test("diagnose names each injected fault", async (t) => {
 /** Creates a Service whose ARP replies are dropped. Returns a function that waits for its Reachable condition. */
 async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
   const address = await actions.addService(lab, "unheard")
-  await actions.arpAnswerer(lab, address)
+  await actions.waitForArpReply(lab, address)
   const drops = `arp operation reply arp saddr ip ${address} drop`
   await rule(lab.layout.switch, "bridge", "forward", drops, "unheard").inject()
   return () =>
     until("the speakers to have noticed", 60_000, async () => {
       const services = await lab.kube.list("/api/v1/namespaces/default/services")
       const service = services.find(({ metadata }) => metadata.name === "unheard")
-      const all = listOf(objectAt(service, "status")["conditions"]).filter(isObject)
-      const reported = all.find(({ type, status }) => type === reachable.type && status === reachable.status)
-      return reported && textOf(reported["message"])
+      const all = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
+      const reported = all.find(
+        ({ type, status }) => type === reachableCondition.type && status === reachableCondition.status,
+      )
+      return reported && asString(reported["message"])
     })
 }
 
@@ -78,8 +80,8 @@ async function oneByOne(
   web: string,
   withoutReply: () => Promise<string>,
 ): Promise<void> {
-  const name = await actions.arpAnswerer(lab, web)
-  const leader = hostOf(lab.layout, name)
+  const name = await actions.waitForArpReply(lab, web)
+  const leader = getNodeHost(lab.layout, name)
   const other = lab.layout.nodes.find((node) => node !== leader) ?? leader
   const wrong: string[] = []
   const faults = Object.entries(injectedFaults({ lab, web, leader, other }))

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import type { Lab } from "../../../lab/lab.ts"
-import type { KubeObject } from "../../../lab/kube.ts"
+import type { LabObject } from "../../../lab/kube.ts"
 import type { Host } from "../../../lab/layout.ts"
 import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
 import { rule, sh } from "./injected-faults.ts"
@@ -80,7 +80,7 @@ export class Fixture {
     return this.#create(bgp(this.name, { peers: [peer] }), spec)
   }
 
-  async #create(advertisement: KubeObject, spec: object): Promise<void> {
+  async #create(advertisement: LabObject, spec: object): Promise<void> {
     const { name, address, lab } = this
     const isIpv6 = address.includes(":")
     // This stands for kube-proxy's rule.

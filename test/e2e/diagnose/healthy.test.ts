@@ -4,12 +4,12 @@ import type { ExecutionContext } from "ava"
 import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
-import type { KubeObject } from "../../../lab/kube.ts"
+import type { LabObject } from "../../../lab/kube.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { debugSocket } from "../../../admin/connect/local-labs.ts"
-import { layout } from "../../../lab/layout.ts"
-import { layer2Pool, service, systemNamespace } from "../../../lab/objects.ts"
-import { ipBatch, run } from "../../../lab/run.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { buildLayer2Pool, buildService, systemNamespace } from "../../../lab/objects.ts"
+import { runIpBatch, run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
@@ -23,11 +23,11 @@ const test = labTest("bird", "birdc")
 
 test("diagnose raises no alarm on a healthy single node", async (t) => {
   t.timeout(60_000)
-  const lab = await startLab(layout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
+  const lab = await startLab(createLabLayout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
-    await actions.arpAnswerer(lab, await actions.addService(lab, "web"))
-    await actions.routedVia(lab, `${await actions.addService(lab, "shop", "routed")}/32`, ["node-1"])
+    await actions.waitForArpReply(lab, await actions.addService(lab, "web"))
+    await actions.waitForRoute(lab, `${await actions.addService(lab, "shop", "routed")}/32`, ["node-1"])
     await isQuiet(t, lab, 2)
   } finally {
     await lab.stop()
@@ -36,16 +36,16 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
 
 test("diagnose raises no alarm for varied Services on three nodes, before and after a fail-over, and finds the one broken Service of 43", async (t) => {
   t.timeout(180_000)
-  const lab = await startLab(layout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startLab(createLabLayout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
-    await actions.speakersAgree(lab)
+    await actions.waitForSpeakersToAgree(lab)
     const web = await actions.addService(lab, "web")
     const shop = await actions.addService(lab, "shop", "routed")
     await actions.addDualStackService(lab, "pair")
-    await actions.arpAnswerer(lab, web)
+    await actions.waitForArpReply(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
-    await actions.routedVia(lab, `${shop}/32`, nodes)
+    await actions.waitForRoute(lab, `${shop}/32`, nodes)
     for (const server of await Promise.all(lab.layout.nodes.map((node) => listen(node, 53))))
       t.teardown(() => void server.kill())
     const shapes = otherShapes()
@@ -55,19 +55,19 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await throughTheApi(t, lab)
 
     // Fail over by killing the announcing speaker.
-    const leader = await actions.arpAnswerer(lab, web)
+    const leader = await actions.waitForArpReply(lab, web)
     await lab.processes.kill(leader)
-    await actions.arpAnswerer(lab, web, { not: leader })
+    await actions.waitForArpReply(lab, web, { not: leader })
     await isQuiet(t, lab, all, [`the speaker on ${leader} did not respond`])
     lab.startSpeaker(leader)
-    await actions.speakersAgree(lab)
-    await actions.answersAgain(lab, web, leader)
+    await actions.waitForSpeakersToAgree(lab)
+    await actions.waitForNodeToAnswer(lab, web, leader)
 
     const routes = Array.from({ length: 231 }, (_, i) => `route replace local 192.0.2.${20 + i} dev lo`)
     const ours = routes.filter((route) => !route.includes(lab.layout.client.address))
-    for (const { namespace } of lab.layout.nodes) await ipBatch(namespace, ours)
-    for (const object of layer2Pool("wide", wide)) await lab.kube.apply(object)
-    await Promise.all(Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(service(`many-${i}`, "wide"))))
+    for (const { namespace } of lab.layout.nodes) await runIpBatch(namespace, ours)
+    for (const object of buildLayer2Pool("wide", wide)) await lab.kube.apply(object)
+    await Promise.all(Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(buildService(`many-${i}`, "wide"))))
     await lastIsDead(t, lab)
   } finally {
     await lab.stop()
@@ -103,7 +103,7 @@ async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
   const troupe = (...args: readonly string[]) =>
     run(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
   const dead = await actions.addService(lab, "zulu")
-  await actions.arpAnswerer(lab, dead)
+  await actions.waitForArpReply(lab, dead)
   for (const node of lab.layout.nodes) await rule(node, "inet", "input", `ip daddr ${dead} drop`).inject()
   const runs = [
     [
@@ -125,21 +125,21 @@ async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
     t.regex(ran.out + ran.error, text)
     t.is(ran.code, code, args.join(" "))
   }
-  await lab.kube.apply(service("pending", "missing"))
+  await lab.kube.apply(buildService("pending", "missing"))
   const status = await troupe("status")
   t.regex(status.out, /^1 problem found:\n {2}default\/pending has no address/)
   t.is(status.code, 2)
 }
 
 /** Returns two Services that share an address, and one with the traffic policy Local. */
-function otherShapes(): readonly KubeObject[] {
-  const sharing = (name: string, protocol: "TCP" | "UDP"): KubeObject => {
-    const one = service(name)
+function otherShapes(): readonly LabObject[] {
+  const sharing = (name: string, protocol: "TCP" | "UDP"): LabObject => {
+    const one = buildService(name)
     const annotations = { "metallb.io/allow-shared-ip": "one", "metallb.io/loadBalancerIPs": "192.0.2.219" }
     const ports = [{ name: "http", port: protocol === "TCP" ? 80 : 53, protocol }]
     return { ...one, metadata: { ...one.metadata, annotations }, spec: { ...(one["spec"] as object), ports } }
   }
-  const local = service("local")
+  const local = buildService("local")
   return [
     sharing("shares", "TCP"),
     sharing("shares-too", "UDP"),
@@ -157,7 +157,8 @@ async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
     const [without] = await runDiagnose()
     t.is(without?.state, "unknown")
     t.regex(without?.line ?? "", /the network was not probed .*you may not forward ports to Pods of metallb-system/)
-    for (const { name } of lab.layout.nodes) gateway.forwards.set(`speaker-${name}`, debugSocket(lab.layout, name))
+    for (const { name } of lab.layout.nodes)
+      gateway.forwards.set(`speaker-${name}`, getDebugSocketPath(lab.layout, name))
     const [found] = await runDiagnose()
     t.is(found?.state, "works", found?.line)
   } finally {

@@ -1,15 +1,15 @@
 import fs from "node:fs"
-import type { Cause } from "../../../diagnosis/diagnosis.ts"
+import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import type { Lab } from "../../../lab/lab.ts"
 import type { Host } from "../../../lab/layout.ts"
-import { routerAs } from "../../../lab/layout.ts"
-import { service, systemNamespace } from "../../../lab/objects.ts"
+import { routerAsn } from "../../../lab/layout.ts"
+import { buildService, systemNamespace } from "../../../lab/objects.ts"
 import { run } from "../../../lab/run.ts"
 
 /** A fault that affects the whole lab. Each one is repaired before the next is injected. */
 export interface InjectedFault {
   readonly service: "web" | "shop" | "late"
-  readonly cause: Cause
+  readonly cause: DiagnosisCause
   /** The expected first line after the name. */
   readonly line: RegExp
   /** The client address to pass as `--from`. */
@@ -218,7 +218,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers do not match$/,
       inject: peer({ peerASN: 64999 }),
       repair: async () => {
-        await peer({ peerASN: routerAs })()
+        await peer({ peerASN: routerAsn })()
         await restartSession()
       },
     },
@@ -288,7 +288,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       line: /^has no address: no controller is running$/,
       inject: async () => {
         await lab.processes.kill("controller")
-        await lab.kube.apply(service("late"))
+        await lab.kube.apply(buildService("late"))
       },
     },
     "no speaker": {

@@ -1,5 +1,5 @@
-import type { Cause } from "../../../diagnosis/diagnosis.ts"
-import type { Layout } from "../../../lab/layout.ts"
+import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
+import type { LabLayout } from "../../../lab/layout.ts"
 import { peer, pool, service, slice } from "./broken-services.ts"
 import { sh } from "./injected-faults.ts"
 import { listen, type Fixture } from "./fixture.ts"
@@ -8,7 +8,7 @@ export interface ReportedFault {
   /** The public report, as a GitHub issue, after which the fault is modelled. */
   readonly report?: string
   /** The right verdict. A cause that the probes cannot prove must be `probable`. */
-  readonly verdict: `${"certain" | "probable"} ${Cause}` | "unknown" | "works"
+  readonly verdict: `${"certain" | "probable"} ${DiagnosisCause}` | "unknown" | "works"
   readonly line?: RegExp
   readonly from?: string
   readonly build: (scenario: Fixture) => Promise<void>
@@ -23,7 +23,7 @@ export function reportedFaults({
   client,
   switch: bridge,
   subnets,
-}: Layout): Readonly<Record<string, ReportedFault>> {
+}: LabLayout): Readonly<Record<string, ReportedFault>> {
   const others = (s: Fixture) => nodes.filter((node) => node !== s.leader)
   async function withPeer(s: Fixture, spec: object) {
     await s.lab.kube.apply(peer(s.name, spec))
@@ -35,11 +35,12 @@ export function reportedFaults({
     await sh(s.leader, `sysctl -qw net.ipv4.conf.${s.link}b.rp_filter=1`)
     await s.announceByLayer2()
   }
-  const filtered = (host: (s: Fixture) => Layout["client"], text: string, address?: string) => async (s: Fixture) => {
-    s.address = address ?? s.address
-    await s.filter(host(s), text.replace("ADDRESS", s.address))
-    await s.announceByLayer2()
-  }
+  const filtered =
+    (host: (s: Fixture) => LabLayout["client"], text: string, address?: string) => async (s: Fixture) => {
+      s.address = address ?? s.address
+      await s.filter(host(s), text.replace("ADDRESS", s.address))
+      await s.announceByLayer2()
+    }
   async function guarded(s: Fixture) {
     await s.filter(s.leader, `ip daddr ${s.address} ip saddr != ${client.address} drop`)
     await s.announceByLayer2({}, { loadBalancerSourceRanges: [`${client.address}/32`] })

@@ -2,8 +2,8 @@
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
-import { serviceIps } from "../../../lab/observe.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { getServiceIps } from "../../../lab/observe.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
@@ -17,10 +17,10 @@ const verdictOf = (found: Diagnosis | undefined) =>
 
 test("each reported fault gets the right verdict in the first run", async (t) => {
   t.timeout(240_000)
-  const lab = await startLab(layout(`reported${process.pid}`, 3), { report: () => undefined })
+  const lab = await startLab(createLabLayout(`reported${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
   await actions.applyConfiguration(lab)
-  await actions.speakersAgree(lab)
+  await actions.waitForSpeakersToAgree(lab)
   const faults = Object.entries(reportedFaults(lab.layout))
   t.true(faults.filter(([, { report }]) => report !== undefined).length >= 20)
   for (const [i, [name, { build }]] of faults.entries()) {
@@ -30,7 +30,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   }
   // The daemons handle changes in order, so they have seen all faults when they announce this Service.
   const last = await actions.addService(lab, "contested", "routed")
-  await actions.routedVia(
+  await actions.waitForRoute(
     lab,
     `${last}/32`,
     lab.layout.nodes.map(({ name }) => name),
@@ -48,7 +48,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   for (let round = 0; round < 3; round++) {
     await overwriteStatus(lab, "contested")
     await until("the controller to restore the address", 20_000, async () =>
-      (await lab.kube.list("/api/v1/namespaces/default/services")).some((one) => serviceIps(one).includes(last)),
+      (await lab.kube.list("/api/v1/namespaces/default/services")).some((one) => getServiceIps(one).includes(last)),
     )
   }
   const [contested] = await diagnoseLab(lab, "contested")

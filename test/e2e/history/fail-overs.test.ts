@@ -1,13 +1,13 @@
 // The leader is killed three times while a client sends an ARP request every 10 ms.
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
-import type { SourcedEntry } from "../../../actors/history/merge.ts"
+import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { reconstructState } from "../../../actors/history/historical-state.ts"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
 import { addService, applyConfiguration } from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
@@ -15,7 +15,7 @@ const live = labTest()
 
 live("the history records the node and time of three fail-overs, and survives killing all speakers", async (t) => {
   t.timeout(300_000)
-  const lab = await startLab(layout(`history-${process.pid}`, 3), { report: () => undefined })
+  const lab = await startLab(createLabLayout(`history-${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
   await applyConfiguration(lab)
   const ip = await addService(lab, "web")
@@ -53,16 +53,16 @@ async function waitForSteadyState(lab: Lab): Promise<void> {
   await setTimeout(1500)
 }
 
-async function history(lab: Lab, ip: string): Promise<readonly SourcedEntry[]> {
+async function history(lab: Lab, ip: string): Promise<readonly SourcedHistoryEntry[]> {
   const { out } = await troupe(["history", ip, "--lab", lab.layout.name, "-o", "json"]).ended
-  return JSON.parse(out) as SourcedEntry[]
+  return JSON.parse(out) as SourcedHistoryEntry[]
 }
 
 /**
  * Asserts that the history has each change that the client saw: a take-over within 100 ms, and a return within 300 ms.
  * A return is recorded when it is decided, before the layer 2 thread has applied it.
  */
-function agrees(t: ExecutionContext, client: Prober, ip: string, entries: readonly SourcedEntry[]): void {
+function agrees(t: ExecutionContext, client: Prober, ip: string, entries: readonly SourcedHistoryEntry[]): void {
   const wallMs = Date.now() - monotonicMs()
   const answers = (atMs: number) => reconstructState(entries, atMs).addresses.get(ip)?.layer2
   const moves = entries.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))

@@ -1,6 +1,6 @@
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -9,14 +9,14 @@ const test = labTest("arping")
 
 test("arping gets exactly one MAC for each address; after kill -9 of the leader's speaker it gets the successor's", async (t) => {
   t.timeout(180_000)
-  const lab = await startLab(layout(`arping${process.pid}`, 3), { report: () => undefined })
+  const lab = await startLab(createLabLayout(`arping${process.pid}`, 3), { report: () => undefined })
   try {
     await actions.applyConfiguration(lab)
-    await actions.speakersAgree(lab)
+    await actions.waitForSpeakersToAgree(lab)
     const leaders = new Map<string, string>()
     for (const name of ["web", "mail", "files"]) {
       const ip = await actions.addService(lab, name)
-      const leader = await actions.arpAnswerer(lab, ip)
+      const leader = await actions.waitForArpReply(lab, ip)
       // Each of three broadcasts gets one reply, all from the same node.
       t.deepEqual(await arping(lab, ip, 3), [leader, leader, leader], ip)
       leaders.set(ip, leader)

@@ -2,10 +2,10 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import { addService, answered, applyConfiguration, speakersAgree } from "../../../lab/actions.ts"
+import { addService, waitForHttpResponse, applyConfiguration, waitForSpeakersToAgree } from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
-import { service } from "../../../lab/objects.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { buildService } from "../../../lab/objects.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("taskset")
@@ -28,12 +28,12 @@ test("three speakers and two busy programs share one CPU without starvation", as
   // Child processes inherit the CPU affinity.
   execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", "0", `${process.pid}`], { stdio: "ignore" })
   const hogs: ChildProcess[] = []
-  const lab = await startLab(layout(`busy-${process.pid}`, 3), { report: () => undefined })
+  const lab = await startLab(createLabLayout(`busy-${process.pid}`, 3), { report: () => undefined })
   try {
     await applyConfiguration(lab)
     const ip = await addService(lab, "web")
-    await speakersAgree(lab)
-    await answered(lab, ip)
+    await waitForSpeakersToAgree(lab)
+    await waitForHttpResponse(lab, ip)
     for (let i = 0; i < 2; i++)
       hogs.push(spawn("timeout", ["60", "sh", "-c", "while :; do :; done"], { stdio: "ignore" }))
     const pids = lab.layout.nodes.map(({ name }) => lab.processes.pid(name))
@@ -41,7 +41,7 @@ test("three speakers and two busy programs share one CPU without starvation", as
     let maxMs = 0
     // Address churn causes announcements and garbage collection.
     for (let round = 0; performance.now() < fromMs + 15_000; round++) {
-      await lab.kube.apply(service(`other-${round % 15}`))
+      await lab.kube.apply(buildService(`other-${round % 15}`))
       const startedMs = performance.now()
       await once(spawn("true"), "exit")
       maxMs = Math.max(maxMs, performance.now() - startedMs)
@@ -51,7 +51,7 @@ test("three speakers and two busy programs share one CPU without starvation", as
     t.log(`real-time threads had ${(100 * share).toFixed(1)} % of the processor; a program took ${maxMs.toFixed(0)} ms`)
     t.true(share < 0.3)
     t.true(maxMs < 2000)
-    await answered(lab, ip)
+    await waitForHttpResponse(lab, ip)
   } finally {
     for (const hog of hogs) hog.kill()
     await lab.stop()

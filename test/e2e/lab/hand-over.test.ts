@@ -1,10 +1,16 @@
 import { setTimeout } from "node:timers/promises"
 import { load } from "../../support/lab/load.ts"
 import { requestDrain, fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
-import { addService, applyConfiguration, arpAnswerer, routedVia, speakersAgree } from "../../../lab/actions.ts"
+import {
+  addService,
+  applyConfiguration,
+  waitForArpReply,
+  waitForRoute,
+  waitForSpeakersToAgree,
+} from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
-import { debugSocket } from "../../../admin/connect/local-labs.ts"
-import { layout } from "../../../lab/layout.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -12,31 +18,31 @@ const test = labTest()
 
 test("no new request is lost under load when the leader is drained and its successor is stopped", async (t) => {
   t.timeout(240_000)
-  const lab = await startLab(layout(`handover${process.pid}`, 3), { report: () => undefined })
+  const lab = await startLab(createLabLayout(`handover${process.pid}`, 3), { report: () => undefined })
   try {
     await applyConfiguration(lab)
     const [ip, routed] = [await addService(lab, "web"), `${await addService(lab, "routed", "routed")}/32`]
-    await speakersAgree(lab)
-    const leader = await arpAnswerer(lab, ip)
+    await waitForSpeakersToAgree(lab)
+    const leader = await waitForArpReply(lab, ip)
     const others = lab.layout.nodes.map(({ name }) => name).filter((name) => name !== leader)
-    if (lab.hasRouter) await routedVia(lab, routed, [leader, ...others])
-    const statusOf = (node: string) => requestDrain(debugSocket(lab.layout, node), "status", false)
+    if (lab.hasRouter) await waitForRoute(lab, routed, [leader, ...others])
+    const statusOf = (node: string) => requestDrain(getDebugSocketPath(lab.layout, node), "status", false)
     // The client's kernel is forced to resolve the address continuously. On a busy machine, a late response is not a failure.
     const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
     await until("the first answer", 30_000, async () => requests.isAnswered())
     await setTimeout(500)
 
-    await requestDrain(debugSocket(lab.layout, leader), "drain", false)
+    await requestDrain(getDebugSocketPath(lab.layout, leader), "drain", false)
     const drained = await until("the drain", 20_000, async () => {
       const status = await statusOf(leader)
       return status.done ? status : undefined
     })
     const next = drained.services.find(({ protocol }) => protocol === "layer2")?.to ?? ""
     t.not(next, leader)
-    t.is(await arpAnswerer(lab, ip), next)
+    t.is(await waitForArpReply(lab, ip), next)
     if (lab.hasRouter) {
-      await routedVia(lab, routed, others)
-      const status = await fetchSpeakerStatus(debugSocket(lab.layout, leader))
+      await waitForRoute(lab, routed, others)
+      const status = await fetchSpeakerStatus(getDebugSocketPath(lab.layout, leader))
       t.deepEqual(
         status?.sessions.map(({ state, prefixesSent, downs }) => [state, prefixesSent, downs]),
         [["established", 0, 0]],
@@ -45,7 +51,7 @@ test("no new request is lost under load when the leader is drained and its succe
 
     process.kill(lab.processes.pid(next) ?? 0, "SIGTERM")
     const third = lab.layout.nodes.find(({ name }) => name !== leader && name !== next)?.name ?? ""
-    t.is(await arpAnswerer(lab, ip, { not: next }), third)
+    t.is(await waitForArpReply(lab, ip, { not: next }), third)
     await setTimeout(500)
 
     const { requests: count, failed, failures, cut, maxGapMs, by } = await requests.end()

@@ -1,11 +1,11 @@
 import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { debugSocket } from "../../../admin/connect/local-labs.ts"
-import { type Host, layout } from "../../../lab/layout.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { type Host, createLabLayout } from "../../../lab/layout.ts"
 import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
 import type { Program } from "../../../lab/processes.ts"
-import { ipBatch, run } from "../../../lab/run.ts"
+import { runIpBatch, run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -28,7 +28,7 @@ const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
 const titleSuffix = metallb === undefined ? "" : ", beside MetalLB's speakers"
 test(`after a take-over, the address is answered only on the interfaces of its advertisement${titleSuffix}`, async (t) => {
   t.timeout(420_000)
-  const lab = await startLab(layout(`interfaces${process.pid}`, 4), { report: () => undefined })
+  const lab = await startLab(createLabLayout(`interfaces${process.pid}`, 4), { report: () => undefined })
   try {
     await addSecondSegment(lab)
     const ours = lab.layout.nodes.slice(0, metallb === undefined ? 4 : 2)
@@ -91,7 +91,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
 
 /** Returns the speakers that take part in the node's elections. */
 async function ringOf({ layout }: Lab, node: string): Promise<readonly string[]> {
-  const status = await fetchSpeakerStatus(debugSocket(layout, node)).catch(() => undefined)
+  const status = await fetchSpeakerStatus(getDebugSocketPath(layout, node)).catch(() => undefined)
   return !status || typeof status.gossip === "string" ? [] : status.gossip.speakers
 }
 
@@ -118,13 +118,13 @@ async function answersFor({ layout }: Lab, ip: string, macs: ReadonlyMap<string,
 /** Adds `eth1` to the client and to each node. */
 async function addSecondSegment({ layout }: Lab): Promise<void> {
   const { namespace } = layout.switch
-  await ipBatch(namespace, ["link add lan2 type bridge stp_state 0", "link set lan2 up"])
+  await runIpBatch(namespace, ["link add lan2 type bridge stp_state 0", "link set lan2 up"])
   for (const [i, host] of [layout.client, ...layout.nodes].entries()) {
-    await ipBatch(namespace, [
+    await runIpBatch(namespace, [
       `link add ${host.name}-2 type veth peer name eth1 netns ${host.namespace}`,
       `link set ${host.name}-2 master lan2 up`,
     ])
-    await ipBatch(host.namespace, [`addr add 203.0.113.${65 + i}/26 dev eth1`, "link set eth1 up"])
+    await runIpBatch(host.namespace, [`addr add 203.0.113.${65 + i}/26 dev eth1`, "link set eth1 up"])
   }
 }
 

@@ -1,10 +1,10 @@
 import { UserError } from "../../../common/user-error.ts"
 import { fetchActorTree, killActor } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
-import { pathsOf } from "../../../lab/interact.ts"
+import { listActorPaths } from "../../../lab/interact.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { debugSocket } from "../../../admin/connect/local-labs.ts"
-import { layout } from "../../../lab/layout.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { watchRouterLog } from "../../../lab/router-log.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -13,16 +13,16 @@ const test = labTest("bird", "birdc")
 
 test("killing any actor or thread leaves every address where it was and traffic working, and the router notices nothing", async (t) => {
   t.timeout(400_000)
-  const lab = await startLab(layout(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startLab(createLabLayout(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
-    await actions.speakersAgree(lab)
+    await actions.waitForSpeakersToAgree(lab)
     const web = await actions.addService(lab, "web")
     const { ipv4: shop, ipv6: shop6 } = await actions.addDualStackService(lab, "shop", "routed")
     const prefixes = [`${shop}/32`, `${shop6}/128`]
     const names = lab.layout.nodes.map(({ name }) => name)
-    const leader = await actions.arpAnswerer(lab, web)
-    for (const prefix of prefixes) await actions.routedVia(lab, prefix, names)
+    const leader = await actions.waitForArpReply(lab, web)
+    for (const prefix of prefixes) await actions.waitForRoute(lab, prefix, names)
     const atRouter = watchRouterLog(lab.layout, prefixes)
     const other = names.find((name) => name !== leader) ?? ""
     let killed = 0
@@ -32,14 +32,14 @@ test("killing any actor or thread leaves every address where it was and traffic 
         await until(`${path} of ${process} to be there`, 15_000, () => kill(lab, process, path))
         killed++
         const what = `after ${path} of ${process} was killed`
-        t.is(await actions.addressOf(lab, "web"), web, what)
-        t.is(await actions.addressOf(lab, "shop"), shop, what)
+        t.is(await actions.waitForAddress(lab, "web"), web, what)
+        t.is(await actions.waitForAddress(lab, "shop"), shop, what)
         // A standby may answer while the leader's thread is down. The address returns afterwards.
-        t.is(await actions.answersAgain(lab, web, leader), leader, what)
-        for (const prefix of prefixes) await actions.routedVia(lab, prefix, names, 20_000)
+        t.is(await actions.waitForNodeToAnswer(lab, web, leader), leader, what)
+        for (const prefix of prefixes) await actions.waitForRoute(lab, prefix, names, 20_000)
         // Graceful restart: the router keeps the routes of a session that comes back.
         t.deepEqual(atRouter().changes, [], what)
-        t.regex(await actions.answered(lab, shop, 10_000), /answers at/, what)
+        t.regex(await actions.waitForHttpResponse(lab, shop, 10_000), /answers at/, what)
       }
     }
     t.log(`${killed} actors and threads were killed, one after the other`)
@@ -48,7 +48,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
     // Allocation still works: a new Service gets the next free address.
     const late = await actions.addService(lab, "late")
     t.is(late, "192.0.2.201")
-    t.regex(await actions.answered(lab, late), /answers at/)
+    t.regex(await actions.waitForHttpResponse(lab, late), /answers at/)
     for (const process of ["controller", ...names])
       t.is(lab.processes.restarts(process), 0, `${process} was never restarted`)
   } finally {
@@ -58,7 +58,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
 
 async function kill(lab: Lab, process: string, path: string): Promise<true | undefined> {
   try {
-    await killActor(debugSocket(lab.layout, process), path)
+    await killActor(getDebugSocketPath(lab.layout, process), path)
     return true
   } catch (error) {
     if (error instanceof UserError && error.message.startsWith("no actor at")) return undefined
@@ -67,5 +67,5 @@ async function kill(lab: Lab, process: string, path: string): Promise<true | und
 }
 
 async function paths(lab: Lab, process: string): Promise<string[]> {
-  return pathsOf((await fetchActorTree(debugSocket(lab.layout, process))).tree)
+  return listActorPaths((await fetchActorTree(getDebugSocketPath(lab.layout, process))).tree)
 }

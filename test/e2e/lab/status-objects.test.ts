@@ -1,7 +1,7 @@
 import * as actions from "../../../lab/actions.ts"
-import type { KubeObject } from "../../../lab/kube.ts"
+import type { LabObject } from "../../../lab/kube.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -9,34 +9,34 @@ const test = labTest("bird", "birdc")
 
 test("status objects match the network, also after the leader is killed", async (t) => {
   t.timeout(240_000)
-  const lab = await startLab(layout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startLab(createLabLayout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
     await actions.applyConfiguration(lab)
-    await actions.speakersAgree(lab)
+    await actions.waitForSpeakersToAgree(lab)
     const web = await actions.addService(lab, "web")
     const shop = await actions.addService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
-    const leader = await actions.arpAnswerer(lab, web)
-    await actions.routedVia(lab, `${shop}/32`, names)
+    const leader = await actions.waitForArpReply(lab, web)
+    await actions.waitForRoute(lab, `${shop}/32`, names)
     await until("the leader in the API", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
     await until("its Pod as the owner", 30_000, async () => (await owners(lab)) === `Pod speaker-${leader}`)
     const routers = names.map((name) => `shop@${name} router`).join()
     await until("the peers of all nodes in the API", 30_000, async () => (await bgp(lab)) === routers)
 
     await lab.processes.kill(leader)
-    const next = await actions.arpAnswerer(lab, web, { not: leader })
+    const next = await actions.waitForArpReply(lab, web, { not: leader })
     await until("the next leader in the API, alone", 30_000, async () => (await layer2(lab)) === `web@${next}`)
     // Each node writes its own BGP status, and the killed node's status is deleted only with its Pod.
     await until("the peers of all nodes still", 30_000, async () => (await bgp(lab)) === routers)
     lab.startSpeaker(leader)
-    t.is(await actions.answersAgain(lab, web, leader), leader)
+    t.is(await actions.waitForNodeToAnswer(lab, web, leader), leader)
     await until("the old leader in the API again", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
   } finally {
     await lab.stop()
   }
 })
 
-const objects = (lab: Lab, plural: string): Promise<readonly KubeObject[]> =>
+const objects = (lab: Lab, plural: string): Promise<readonly LabObject[]> =>
   lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/metallb-system/${plural}`)
 
 const owners = async (lab: Lab): Promise<string> =>

@@ -5,9 +5,9 @@ import test from "ava"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
 import { addService, applyConfiguration } from "../../../lab/actions.ts"
-import { hostOf, type Lab, startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
-import { ipBatch } from "../../../lab/run.ts"
+import { getNodeHost, type Lab, startLab } from "../../../lab/lab.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { runIpBatch } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -33,7 +33,7 @@ async function waitForSteadyState(): Promise<void> {
 
 async function ensureLab(): Promise<void> {
   if (lab !== undefined) return waitForSteadyState()
-  lab = await startLab(layout(`liveness-${process.pid}`, 3), { report: () => undefined })
+  lab = await startLab(createLabLayout(`liveness-${process.pid}`, 3), { report: () => undefined })
   await applyConfiguration(lab)
   prober = probe(lab, await addService(lab, "web"))
   await waitForSteadyState()
@@ -81,7 +81,7 @@ live("after kill -9, a link failure or SIGSTOP, the standby answers before gossi
   lab.startSpeaker(leader)
 
   await waitForSteadyState()
-  const port = (state: string) => ipBatch(lab.layout.switch.namespace, [`link set ${leader} ${state}`])
+  const port = (state: string) => runIpBatch(lab.layout.switch.namespace, [`link set ${leader} ${state}`])
   const down = await fails(() => port("down"))
   await port("up")
   t.true(down.tookMs < beforeGossipMs, `${down.tookMs}`)
@@ -103,11 +103,11 @@ live(
     t.timeout(5 * minutes)
     await ensureLab()
     const taken = logged("takeOver").length
-    const { address } = hostOf(lab.layout, leader)
+    const { address } = getNodeHost(lab.layout, leader)
     for (const { name, namespace } of lab.layout.nodes) {
       const to = name === leader ? "" : `to ${address} `
       const rules = ["udp", "tcp"].map((protocol) => `rule add ${to}ipproto ${protocol} dport 7946 blackhole`)
-      await ipBatch(namespace, rules)
+      await runIpBatch(namespace, rules)
     }
     const events = async () => {
       const all = (await lab.kube.list("/api/v1/events")) as unknown as {

@@ -3,9 +3,9 @@ import { stringify } from "yaml"
 import * as actions from "../../../lab/actions.ts"
 import { createExperiments } from "../../../lab/experiments.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
-import { layer2Pool, systemNamespace } from "../../../lab/objects.ts"
-import { serviceIps } from "../../../lab/observe.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { buildLayer2Pool, systemNamespace } from "../../../lab/objects.ts"
+import { getServiceIps } from "../../../lab/observe.ts"
 import { until } from "../../../lab/wait.ts"
 import { runDashboard } from "../../../ui/web/run.ts"
 import { writing } from "../../support/interop/document.ts"
@@ -20,16 +20,16 @@ test("the page shows an address move with its history, explains a Service, and f
   const closed = new AbortController()
   // Start both concurrently, because each takes several seconds.
   const [lab, browser] = await Promise.all([
-    startLab(layout(name, 3), { report: (line) => t.log(line) }),
+    startLab(createLabLayout(name, 3), { report: (line) => t.log(line) }),
     startBrowser(),
   ])
   try {
     await actions.applyConfiguration(lab)
-    await actions.speakersAgree(lab)
+    await actions.waitForSpeakersToAgree(lab)
     const { ipv4 } = await actions.addDualStackService(lab, "web")
     for (const other of ["api", "mail"]) await actions.addDualStackService(lab, other)
     await actions.addDualStackService(lab, "shop", "routed")
-    const leader = await actions.arpAnswerer(lab, ipv4)
+    const leader = await actions.waitForArpReply(lab, ipv4)
 
     const address = await new Promise<string>((resolve, reject) => {
       const options = { lab: name, troupeNamespace: systemNamespace, port: 0, experiments: createExperiments(lab) }
@@ -55,14 +55,14 @@ test("the page shows an address move with its history, explains a Service, and f
     const beforeMs = Date.now()
     for (let from = leader; late.length < 3; ) {
       await page.locator(`[data-node=${from}]`).getByRole("button", { name: "Kill speaker" }).click()
-      const to = await actions.arpAnswerer(lab, ipv4, { not: from })
+      const to = await actions.waitForArpReply(lab, ipv4, { not: from })
       const movedMs = performance.now()
       await at(to).waitFor()
       late.push(performance.now() - movedMs)
       if ((late.at(-1) ?? 0) < 1_000) break
       lab.startSpeaker(from)
-      await actions.speakersAgree(lab)
-      from = await actions.arpAnswerer(lab, ipv4)
+      await actions.waitForSpeakersToAgree(lab)
+      from = await actions.waitForArpReply(lab, ipv4)
     }
     t.log(`the map shows a move after ${late.map((ms) => ms.toFixed(0)).join(", ")} ms`)
     t.true(Math.min(...late) < 1_000, `the map shows the move after ${late.join(", ")} ms`)
@@ -76,7 +76,7 @@ test("the page shows an address move with its history, explains a Service, and f
     await screenshot(page, "dashboard-timeline")
 
     await page.keyboard.press("6")
-    const change = layer2Pool("segment", ["192.0.2.201-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
+    const change = buildLayer2Pool("segment", ["192.0.2.201-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
     await drop(page, change.map((object) => stringify(object)).join("---\n"))
     await page.getByText("1 Service would change").waitFor()
     t.deepEqual(await accessibilityViolations(page), [])
@@ -112,6 +112,6 @@ const addresses = async (lab: Lab): Promise<ReadonlyMap<string, string>> =>
   new Map(
     (await lab.kube.list("/api/v1/services")).map((service) => [
       `${service.metadata.namespace}/${service.metadata.name}`,
-      serviceIps(service).join(),
+      getServiceIps(service).join(),
     ]),
   )

@@ -1,4 +1,4 @@
-import { objectSet } from "../../../admin/manifests/objects.ts"
+import { createObjectSet } from "../../../admin/manifests/objects.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 import { startUpdates } from "../../../ui/web/updates.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
@@ -6,7 +6,7 @@ import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { noContent } from "../../support/dashboard/no-content.ts"
 import { accessibilityViolations, open, screenshot, startBrowser, workMeter } from "./browser.ts"
-import { toEvents } from "../../../ui/model/events.ts"
+import { toTimelineEvents } from "../../../ui/model/events.ts"
 import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
 
 const test = labTest("chromium")
@@ -64,7 +64,7 @@ const pixelsAFrame = 800
 
 test("10,000 Services on 100 nodes render within 2 s, a change within 200 ms, and scrolling is smooth", async (t) => {
   t.timeout(120_000)
-  const objects = new Map(objectSet(largeCluster(), installNamespace))
+  const objects = new Map(createObjectSet(largeCluster(), installNamespace))
   const around = { answering: new Map(), subnets: new Map(nodes.map((name) => [name, ["10.1.0.0/24"]])) }
   const updates = startUpdates(() =>
     buildViewModel(objects, { cluster: "large", installNamespace, loadBalancerClass: "", atMs: 0, ...around }),
@@ -133,7 +133,7 @@ test("with 150 Services, the problems and all 12 nodes fit the first screen, and
   let model = productionModel()
   const updates = startUpdates(() => model)
   updates.touch()
-  const events = toEvents(productionHistory).toReversed()
+  const events = toTimelineEvents(productionHistory).toReversed()
   const past = () => ({ events, count: events.length, errors: [] })
   const dashboard = await serveDashboard({ ...noContent, model: updates.after, past }, 0)
   const browser = await startBrowser()

@@ -4,8 +4,8 @@ import type { ProbeValues, ProbeName } from "../../../diagnosis/observations.ts"
 import { requestProbe } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { debugSocket } from "../../../admin/connect/local-labs.ts"
-import { layout } from "../../../lab/layout.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -18,14 +18,14 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
   t.timeout(240_000)
   // A take-over from the silent leader would hide the injected faults.
   const options = { speakerFlags: ["--layer2-liveness=false"] }
-  const lab = await startLab(layout(`probe${process.pid}`, 3), { report: () => undefined }, options)
+  const lab = await startLab(createLabLayout(`probe${process.pid}`, 3), { report: () => undefined }, options)
   try {
     await actions.applyConfiguration(lab)
-    await actions.speakersAgree(lab)
+    await actions.waitForSpeakersToAgree(lab)
     const { ipv4: web, ipv6: web6 } = await actions.addDualStackService(lab, "web", "segment")
     const shop = await actions.addService(lab, "shop", "routed")
-    await actions.routedVia(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
-    const leader = await actions.arpAnswerer(lab, web)
+    await actions.waitForRoute(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
+    const leader = await actions.waitForArpReply(lab, web)
     const [requester = "", other = ""] = ["node-1", "node-2", "node-3"].filter((name) => name !== leader)
     const macOf = (node: string) => [...lab.macs].find(([, name]) => name === node)?.[0]
     const macs = (replies: readonly { readonly mac: string }[]) => new Set(replies.map(({ mac }) => mac))
@@ -178,7 +178,7 @@ async function see<Name extends ProbeName>(
   service: string,
   name: Name,
 ): Promise<ProbeValues[Name]> {
-  const { answers } = await requestProbe(debugSocket(lab.layout, node), service, [name])
+  const { answers } = await requestProbe(getDebugSocketPath(lab.layout, node), service, [name])
   const result = answers[name]
   if (result !== undefined && "observation" in result) return result.observation
   throw new Error(`${node}, ${name}: ${JSON.stringify(result)}`)

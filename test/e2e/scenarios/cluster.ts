@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import type { ApiRequest, Cluster } from "../../../kubernetes/client/cluster.ts"
-import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { loadCluster } from "../../../kubernetes/client/load.ts"
 import { type RunResult, run } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
@@ -66,8 +66,8 @@ export class ScenarioCluster {
     const there = await Promise.all(
       [installNamespace, apps, team].map((name) => this.read(`/api/v1/namespaces/${name}`)),
     )
-    const services = listOf((await this.read("/api/v1/services"))?.["items"])
-    const balanced = services.some((service) => objectAt(service, "spec")["type"] === "LoadBalancer")
+    const services = asArray((await this.read("/api/v1/services"))?.["items"])
+    const balanced = services.some((service) => getObjectAt(service, "spec")["type"] === "LoadBalancer")
     if (balanced || there.some((namespace) => namespace !== undefined))
       throw new Error(
         `this cluster is in use: it has LoadBalancer Services, or a namespace ${installNamespace}, ${apps} or ${team}`,
@@ -103,7 +103,7 @@ export class ScenarioCluster {
   readonly read = async (at: string): Promise<JsonObject | undefined> => {
     const [, resource = ""] = /\/([a-z]+)(?:\/[^/]+)?$/.exec(at) ?? []
     const answer = await this.#cluster.request({ verb: "get", path: at, resource, exact: true })
-    if (answer.ok) return objectAt(answer.value)
+    if (answer.ok) return getObjectAt(answer.value)
     if (answer.error.kind === "refused" && answer.error.status === 404) return undefined
     throw new Error(`${at}: ${answer.error.message}`)
   }
@@ -125,8 +125,8 @@ export class ScenarioCluster {
     const lists = await Promise.all([apps, team].map((name) => this.read(`/api/v1/namespaces/${name}/services`)))
     return new Map(
       lists
-        .flatMap((list) => listOf(list?.["items"]))
-        .map((item) => [textOf(objectAt(item, "metadata")["name"]), viewOf(objectAt(item))]),
+        .flatMap((list) => asArray(list?.["items"]))
+        .map((item) => [asString(getObjectAt(item, "metadata")["name"]), viewOf(getObjectAt(item))]),
     )
   }
 
@@ -170,10 +170,10 @@ export class ScenarioCluster {
   readonly events = async (name: string, namespace = apps): Promise<readonly string[]> => {
     const { uid } = await this.see(name, namespace)
     const list = await this.read(`/api/v1/namespaces/${namespace}/events`)
-    return listOf(list?.["items"])
-      .filter((event) => objectAt(event, "involvedObject")["uid"] === uid)
-      .map((event) => objectAt(event))
-      .map(({ type, reason, message }) => `${textOf(type)} ${textOf(reason)}: ${textOf(message)}`)
+    return asArray(list?.["items"])
+      .filter((event) => getObjectAt(event, "involvedObject")["uid"] === uid)
+      .map((event) => getObjectAt(event))
+      .map(({ type, reason, message }) => `${asString(type)} ${asString(reason)}: ${asString(message)}`)
   }
 
   /** Waits for an Event, because Events are sent after the change that they describe. */
@@ -195,7 +195,7 @@ export class ScenarioCluster {
    */
   async kubeconfigOf(account: Account, server?: string): Promise<string> {
     const view = JSON.parse(await this.ok("config view --raw --minify --flatten -o json")) as JsonObject
-    const cluster = objectAt(listOf(view["clusters"])[0], "cluster")
+    const cluster = getObjectAt(asArray(view["clusters"])[0], "cluster")
     const file = path.join(this.directory, `${account}${server === undefined ? "" : "-inside"}.kubeconfig`)
     const content = {
       apiVersion: "v1",
@@ -217,7 +217,7 @@ export class ScenarioCluster {
       resource: "serviceaccounts/token",
       body: { apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest", spec: { expirationSeconds: 7_200 } },
     })
-    return textOf(objectAt(answer, "status")["token"])
+    return asString(getObjectAt(answer, "status")["token"])
   }
 
   get apiServer(): string {
@@ -246,7 +246,7 @@ export class ScenarioCluster {
 
   async #deleteAll(collection: string, plural: string): Promise<void> {
     const list = await this.read(`${collection}/${plural}`)
-    const names = listOf(list?.["items"]).map((item) => textOf(objectAt(item, "metadata")["name"]))
+    const names = asArray(list?.["items"]).map((item) => asString(getObjectAt(item, "metadata")["name"]))
     await Promise.all(
       names.map((name) =>
         this.#cluster.request({ verb: "delete", path: `${collection}/${plural}/${name}`, resource: plural }),

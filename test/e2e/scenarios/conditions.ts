@@ -1,7 +1,7 @@
-import { splitBrain } from "../../../decisions/service-conditions.ts"
+import { splitBrainCondition } from "../../../decisions/service-conditions.ts"
 import type { ServiceFinding } from "../../../config/cluster-api.ts"
-import { kubernetesClusterApi } from "../../../kubernetes/client/cluster-api.ts"
-import { isObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
+import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { loadCluster } from "../../../kubernetes/client/load.ts"
 import { until } from "../../../lab/wait.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
@@ -20,7 +20,7 @@ export const conditionScenarios: readonly Scenario[] = [
       const connection = await loadCluster({ kubeconfig: await cluster.kubeconfigOf("speaker") })
       if (!connection.ok) throw new Error(connection.error)
       const log = memoryLog()
-      const api = kubernetesClusterApi(connection.value, { namespace: installNamespace, log })
+      const api = createClusterApi(connection.value, { namespace: installNamespace, log })
       t.teardown(async () => {
         await api.stop()
         await connection.value.close()
@@ -29,12 +29,12 @@ export const conditionScenarios: readonly Scenario[] = [
       await apply(service("web"))
       const now = async () => {
         const found = await read(path)
-        const conditions = listOf(objectAt(found, "status")["conditions"]).filter(isObject)
+        const conditions = asArray(getObjectAt(found, "status")["conditions"]).filter(isObject)
         const of = (type: string) => conditions.find((each) => each["type"] === type)
         return {
-          uid: textOf(objectAt(found, "metadata")["uid"]),
+          uid: asString(getObjectAt(found, "metadata")["uid"]),
           of,
-          types: conditions.map((each) => textOf(each["type"])),
+          types: conditions.map((each) => asString(each["type"])),
         }
       }
       await until(
@@ -57,17 +57,28 @@ export const conditionScenarios: readonly Scenario[] = [
         t.like(await connection.value.request(stolen), { error: { status: 403 } })
       }
       report({ service: `${apps}/web`, uid, reason: "GossipSplit", message: "two have it" })
-      await ok(["wait", "-n", apps, `--for=condition=${splitBrain.type}`, "service/web", "--timeout=60s"])
-      t.like((await now()).of(splitBrain.type), { status: "True", reason: "GossipSplit", message: "two have it" })
+      await ok(["wait", "-n", apps, `--for=condition=${splitBrainCondition.type}`, "service/web", "--timeout=60s"])
+      t.like((await now()).of(splitBrainCondition.type), {
+        status: "True",
+        reason: "GossipSplit",
+        message: "two have it",
+      })
       t.is((await now()).of(assigned)?.["status"], "False")
 
       await apply(pool("p", ["192.0.2.100/30"]))
       await gets("web", ["192.0.2.100"])
-      t.deepEqual((await now()).types.toSorted(), [assigned, splitBrain.type])
-      t.like((await now()).of(splitBrain.type), { status: "True" })
+      t.deepEqual((await now()).types.toSorted(), [assigned, splitBrainCondition.type])
+      t.like((await now()).of(splitBrainCondition.type), { status: "True" })
       report()
-      await ok(["wait", "-n", apps, `--for=condition=${splitBrain.type}=False`, "service/web", "--timeout=60s"])
-      t.like((await now()).of(splitBrain.type), { reason: "Healed" })
+      await ok([
+        "wait",
+        "-n",
+        apps,
+        `--for=condition=${splitBrainCondition.type}=False`,
+        "service/web",
+        "--timeout=60s",
+      ])
+      t.like((await now()).of(splitBrainCondition.type), { reason: "Healed" })
       t.is((await now()).of(assigned)?.["status"], "True")
       await gets("web", ["192.0.2.100"])
       t.deepEqual(log.lines, [])

@@ -1,4 +1,4 @@
-import { objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { until } from "../../../lab/wait.ts"
 import { installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
@@ -11,7 +11,7 @@ export const electionScenarios: readonly Scenario[] = [
     name: "the standby takes over from a killed leader, and no address changes",
     async run(t, cluster) {
       const { apply, gets, seeAll, read } = cluster
-      const holder = async () => textOf(objectAt(await read(lease), "spec")["holderIdentity"])
+      const holder = async () => asString(getObjectAt(await read(lease), "spec")["holderIdentity"])
       const leads = async () =>
         /^troupe_leader (\d)$/m.exec((await cluster.daemons.controller.debugGet("/metrics")) ?? "")?.[1]
       const names = Array.from({ length: 12 }, (_, i) => `s${i}`)

@@ -1,5 +1,5 @@
 import https from "node:https"
-import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { until } from "../../../lab/wait.ts"
 import { timeoutMs } from "./daemons.ts"
 import { apps, installNamespace, pool, service } from "./objects.ts"
@@ -22,9 +22,9 @@ const deployment: JsonObject = {
 }
 
 const owners = (object: JsonObject | undefined): readonly string[] =>
-  listOf(objectAt(object, "metadata")["ownerReferences"])
-    .map((owner) => objectAt(owner))
-    .map(({ kind, name }) => `${textOf(kind)}/${textOf(name)}`)
+  asArray(getObjectAt(object, "metadata")["ownerReferences"])
+    .map((owner) => getObjectAt(owner))
+    .map(({ kind, name }) => `${asString(kind)}/${asString(name)}`)
 
 /** Below the ephemeral port range, so that no other socket takes it. */
 const metricsPort = 20_000 + (process.pid % 10_000)
@@ -78,13 +78,13 @@ export const operatorScenarios: readonly Scenario[] = [
       await cluster.daemons.ready(first)
       const state = await until("the ConfigurationState", timeoutMs, async () => {
         const now = await custom("configurationstates", "controller")
-        return objectAt(now, "status")["result"] === "Valid" ? now : undefined
+        return getObjectAt(now, "status")["result"] === "Valid" ? now : undefined
       })
       t.deepEqual(owners(state), ["Pod/controller-1"])
       const secret = () => read(`/api/v1/namespaces/${installNamespace}/secrets/memberlist`)
       const made = await secret()
       t.deepEqual(owners(made), ["Deployment/controller"])
-      t.regex(Buffer.from(textOf(objectAt(made, "data")["secretkey"]), "base64").toString(), /^[A-Za-z0-9+/]{22}$/)
+      t.regex(Buffer.from(asString(getObjectAt(made, "data")["secretkey"]), "base64").toString(), /^[A-Za-z0-9+/]{22}$/)
       await cluster.daemons.end(first)
       await cluster.daemons.ready(await start())
       t.deepEqual(await secret(), made)
@@ -107,34 +107,34 @@ export const operatorScenarios: readonly Scenario[] = [
       const path = `/api/v1/namespaces/${apps}/services/web`
       const theirs = { type: "example.org/Ready", status: "True", reason: "Done", message: "" }
       const since = { lastTransitionTime: "2026-01-01T00:00:00Z" }
-      const body = objectAt(await read(path))
-      const conditions = [...listOf(objectAt(body, "status")["conditions"]), { ...theirs, ...since }]
+      const body = getObjectAt(await read(path))
+      const conditions = [...asArray(getObjectAt(body, "status")["conditions"]), { ...theirs, ...since }]
       await ok(
         ["replace", "--raw", `${path}/status`, "-f", "-"],
-        JSON.stringify({ ...body, status: { ...objectAt(body, "status"), conditions } }),
+        JSON.stringify({ ...body, status: { ...getObjectAt(body, "status"), conditions } }),
       )
       await apply(service("web", { metallbAnnotations: { loadBalancerIPs: "192.0.2.3" } }))
       await gets("web", ["192.0.2.3"])
       await waitForCondition("web", /RequestedAddresses/)
-      const now = listOf(objectAt(await read(path), "status")["conditions"])
-      t.true(now.some((condition) => objectAt(condition)["type"] === theirs.type))
+      const now = asArray(getObjectAt(await read(path), "status")["conditions"])
+      t.true(now.some((condition) => getObjectAt(condition)["type"] === theirs.type))
     },
   },
   {
     name: "an edited or deleted ConfigurationState is restored",
     async run(t, { custom, ok }) {
-      const uid = async () => objectAt(await custom("configurationstates", "controller"), "metadata")["uid"]
+      const uid = async () => getObjectAt(await custom("configurationstates", "controller"), "metadata")["uid"]
       const before = await until("the ConfigurationState", timeoutMs, uid)
       const label = "metallb.io/component-type"
       await ok(["label", "configurationstate", "controller", "-n", installNamespace, `${label}-`])
       await until("the label", timeoutMs, async () => {
-        const { labels } = objectAt(await custom("configurationstates", "controller"), "metadata")
-        return objectAt(labels)[label] === "controller"
+        const { labels } = getObjectAt(await custom("configurationstates", "controller"), "metadata")
+        return getObjectAt(labels)[label] === "controller"
       })
       await ok(["delete", "configurationstate", "controller", "-n", installNamespace])
       const again = await until("a new one", timeoutMs, async () => {
         const state = await custom("configurationstates", "controller")
-        return objectAt(state, "status")["result"] === "Valid" && objectAt(state, "metadata")["uid"]
+        return getObjectAt(state, "status")["result"] === "Valid" && getObjectAt(state, "metadata")["uid"]
       })
       t.not(again, before)
     },
@@ -188,7 +188,7 @@ export const operatorScenarios: readonly Scenario[] = [
       await cluster.daemons.ready(daemon)
       await gets("web", ["192.0.2.0"])
       await until("the status of the pool", timeoutMs, async () => {
-        return objectAt(await custom("ipaddresspools", "p"), "status")["assignedIPv4"] === 1
+        return getObjectAt(await custom("ipaddresspools", "p"), "status")["assignedIPv4"] === 1
       })
       const alone = `access to the Lease ${installNamespace}/troupe-controller is forbidden`
       const line = daemon.lines().find(({ msg }) => String(msg).startsWith(alone))
@@ -206,7 +206,7 @@ export const operatorScenarios: readonly Scenario[] = [
   },
 ]
 
-const names = (rule: JsonObject, resource: string): boolean => listOf(rule["resources"]).includes(resource)
+const names = (rule: JsonObject, resource: string): boolean => asArray(rule["resources"]).includes(resource)
 
 /** Changes each rule of a role. Returns a function that restores the rules. */
 async function withRules(
@@ -214,15 +214,15 @@ async function withRules(
   role: string,
   change: (rule: JsonObject) => readonly JsonObject[],
 ): Promise<() => Promise<unknown>> {
-  const before = objectAt(await read(`/apis/rbac.authorization.k8s.io/v1/${role}`))
-  const { name, namespace } = objectAt(before, "metadata")
+  const before = getObjectAt(await read(`/apis/rbac.authorization.k8s.io/v1/${role}`))
+  const { name, namespace } = getObjectAt(before, "metadata")
   const replace = (rules: readonly unknown[]) =>
     ok(
       "replace -f -",
       JSON.stringify({ apiVersion: before["apiVersion"], kind: kindOf(role), metadata: { name, namespace }, rules }),
     )
-  const rules = listOf(before["rules"])
-  await replace(rules.flatMap((rule) => change(objectAt(rule))))
+  const rules = asArray(before["rules"])
+  await replace(rules.flatMap((rule) => change(getObjectAt(rule))))
   return () => replace(rules)
 }
 

@@ -1,6 +1,6 @@
 import type { ExecutionContext } from "ava"
-import { textsOf } from "../../../kubernetes/client/json.ts"
-import { allows, type ApiCall, type GrantedRule, grantedRules } from "../../../dev-cluster/roles.ts"
+import { asStringArray } from "../../../kubernetes/client/json.ts"
+import { allows, type ApiCall, type GrantedRule, readGrantedRules } from "../../../dev-cluster/roles.ts"
 import { installNamespace } from "./objects.ts"
 
 /** Roles for MetalLB's own programs. `test/unit/kubernetes/roles.test.ts` checks them. */
@@ -20,7 +20,7 @@ const stolen = "speaker patch /services/status"
 
 /** Compares the API calls of controllers and speakers in all scenarios with `deploy/rbac.yaml`. */
 export function comparePermissions(t: ExecutionContext, calls: readonly ApiCall[]): void {
-  const rules = grantedRules()
+  const rules = readGrantedRules()
   const beyond = calls.filter((call) => !rules.some((rule) => allows(rule, call))).map(textOf)
   t.deepEqual([...new Set(beyond)], [stolen], "requested but not granted")
 
@@ -43,9 +43,9 @@ function unused(granted: GrantedRule, calls: readonly ApiCall[]): readonly strin
       .map(textOf),
   )
   const rights = accounts.flatMap((account) =>
-    textsOf(rule["apiGroups"]).flatMap((group) =>
-      textsOf(rule["resources"]).flatMap((resource) =>
-        textsOf(rule["verbs"]).map((verb) => textOf({ account, verb, group, resource })),
+    asStringArray(rule["apiGroups"]).flatMap((group) =>
+      asStringArray(rule["resources"]).flatMap((resource) =>
+        asStringArray(rule["verbs"]).map((verb) => textOf({ account, verb, group, resource })),
       ),
     ),
   )

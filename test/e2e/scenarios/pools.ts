@@ -1,4 +1,4 @@
-import { objectAt } from "../../../kubernetes/client/json.ts"
+import { getObjectAt } from "../../../kubernetes/client/json.ts"
 import { until } from "../../../lab/wait.ts"
 import { dualStack, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
@@ -10,7 +10,7 @@ const manual = { autoAssign: false }
 /** Waits until `kubectl get configurationstate` shows this result for the controller. */
 const configuration = ({ custom }: ScenarioCluster, result: "Valid" | "Invalid") =>
   until(`the configuration to be ${result}`, timeoutMs, async () => {
-    const status = objectAt(await custom("configurationstates", "controller"), "status")
+    const status = getObjectAt(await custom("configurationstates", "controller"), "status")
     return status["result"] === result ? status : undefined
   })
 
@@ -19,7 +19,7 @@ const stale = async ({ daemons }: ScenarioCluster): Promise<string | undefined> 
 
 const counters = ({ custom }: ScenarioCluster, name: string, assigned: number) =>
   until(`the status of pool ${name}`, timeoutMs, async () => {
-    const status = objectAt(await custom("ipaddresspools", name), "status")
+    const status = getObjectAt(await custom("ipaddresspools", name), "status")
     return status["assignedIPv4"] === assigned ? status["availableIPv4"] : undefined
   })
 

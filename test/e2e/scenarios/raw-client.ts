@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs"
 import http from "node:http"
 import https from "node:https"
 import path from "node:path"
-import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 export interface RawResponse {
@@ -28,10 +28,10 @@ export type RawClient = (request: RawRequest) => Promise<RawResponse>
 /** Creates a client from a generated kubeconfig, which has a CA file and a token. */
 export function rawClientOf(kubeconfig: string): RawClient {
   const config = JSON.parse(readFileSync(kubeconfig, "utf8")) as JsonObject
-  const cluster = objectAt(listOf(config["clusters"])[0], "cluster")
-  const token = textOf(objectAt(listOf(config["users"])[0], "user")["token"])
-  const authority = textOf(cluster["certificate-authority"])
-  const server = textOf(cluster["server"])
+  const cluster = getObjectAt(asArray(config["clusters"])[0], "cluster")
+  const token = asString(getObjectAt(asArray(config["users"])[0], "user")["token"])
+  const authority = asString(cluster["certificate-authority"])
+  const server = asString(cluster["server"])
   const ca = authority === "" ? undefined : readFileSync(path.join(path.dirname(kubeconfig), authority))
   return ({ method, path: at, body, contentType = "application/json", accept = "application/json" }) =>
     new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-import { objectAt } from "../../../kubernetes/client/json.ts"
+import { getObjectAt } from "../../../kubernetes/client/json.ts"
 import { until } from "../../../lab/wait.ts"
 import {
   bfdProfile,
@@ -97,8 +97,8 @@ export const resourceScenarios: readonly Scenario[] = [
       const before = await custom("ipaddresspools", "p")
       await ok("apply --server-side -f -", list)
       t.is(
-        objectAt(await custom("ipaddresspools", "p"), "metadata")["generation"],
-        objectAt(before, "metadata")["generation"],
+        getObjectAt(await custom("ipaddresspools", "p"), "metadata")["generation"],
+        getObjectAt(before, "metadata")["generation"],
       )
       const explained = await ok("explain ipaddresspool.spec.serviceAllocation")
       t.regex(explained, /priority\s+<integer>/)
@@ -158,7 +158,7 @@ export const resourceScenarios: readonly Scenario[] = [
       await write("a")
       const failed = await t.throwsAsync(write("b"))
       t.regex(failed?.message ?? "", /status\.node.*Value is immutable/)
-      t.is(objectAt(await custom("servicel2statuses", "l2-once"), "status")["node"], "a")
+      t.is(getObjectAt(await custom("servicel2statuses", "l2-once"), "status")["node"], "a")
     },
   },
   {
@@ -167,7 +167,7 @@ export const resourceScenarios: readonly Scenario[] = [
       await apply(pool("large", ["192.0.2.0/28", "2001:db8::/64"]), service("web", dualStack("RequireDualStack")))
       await gets("web", ["192.0.2.0", "2001:db8::"])
       const status = await until("the counters", timeoutMs, async () => {
-        const now = objectAt(await custom("ipaddresspools", "large"), "status")
+        const now = getObjectAt(await custom("ipaddresspools", "large"), "status")
         return now["assignedIPv4"] === 1 ? now : undefined
       })
       const available = 9223372036854775806n

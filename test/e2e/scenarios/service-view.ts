@@ -1,4 +1,11 @@
-import { isObject, type JsonObject, listOf, objectAt, textMap, textOf } from "../../../kubernetes/client/json.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asStringMap,
+  asString,
+} from "../../../kubernetes/client/json.ts"
 
 /** The user-visible state of a Service. */
 export interface ServiceView {
@@ -12,18 +19,20 @@ export interface ServiceView {
 }
 
 export function viewOf(object: JsonObject | undefined): ServiceView {
-  const { uid, resourceVersion, annotations } = objectAt(object, "metadata")
-  const status = objectAt(object, "status")
-  const condition = listOf(status["conditions"])
+  const { uid, resourceVersion, annotations } = getObjectAt(object, "metadata")
+  const status = getObjectAt(object, "status")
+  const condition = asArray(status["conditions"])
     .filter(isObject)
     .find(({ type }) => type === "troupe.dev/AddressAssigned")
   return {
-    uid: textOf(uid),
-    version: textOf(resourceVersion),
-    addresses: listOf(objectAt(status, "loadBalancer")["ingress"]).map((entry) => textOf(objectAt(entry)["ip"])),
-    pool: textMap(annotations)["metallb.io/ip-allocated-from-pool"],
+    uid: asString(uid),
+    version: asString(resourceVersion),
+    addresses: asArray(getObjectAt(status, "loadBalancer")["ingress"]).map((entry) =>
+      asString(getObjectAt(entry)["ip"]),
+    ),
+    pool: asStringMap(annotations)["metallb.io/ip-allocated-from-pool"],
     condition: condition
-      ? `${textOf(condition["status"])} ${textOf(condition["reason"])}: ${textOf(condition["message"])}`
+      ? `${asString(condition["status"])} ${asString(condition["reason"])}: ${asString(condition["message"])}`
       : "",
   }
 }

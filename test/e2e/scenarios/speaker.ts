@@ -2,7 +2,7 @@ import { chmodSync } from "node:fs"
 import net from "node:net"
 import path from "node:path"
 import type { ExecutionContext } from "ava"
-import { type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { until } from "../../../lab/wait.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
 import { Wire } from "../../support/io/namespaces.ts"
@@ -114,11 +114,11 @@ export const speakerScenarios: readonly Scenario[] = [
       await until("an ARP answer", timeoutMs, answered)
       await event("web", `Normal nodeAssigned: announcing from node "${nodeName}" with protocol "layer2"`)
       const statuses = async () =>
-        listOf(
+        asArray(
           (await read(`/apis/metallb.io/v1beta1/namespaces/${installNamespace}/servicel2statuses`))?.["items"],
         ).map((one) => ({
-          status: objectAt(one, "status"),
-          owners: listOf(objectAt(one, "metadata")["ownerReferences"]).map((owner) => objectAt(owner)["name"]),
+          status: getObjectAt(one, "status"),
+          owners: asArray(getObjectAt(one, "metadata")["ownerReferences"]).map((owner) => getObjectAt(owner)["name"]),
         }))
       const [reported] = await until("a ServiceL2Status", timeoutMs, async () => {
         const now = await statuses()
@@ -136,11 +136,11 @@ export const speakerScenarios: readonly Scenario[] = [
       await apply(bgpPeer("locked", { ...peer, passwordSecret: { name: "key" } }))
       const result = (wanted: string) =>
         until(`the speaker's configuration to be ${wanted}`, timeoutMs, async () => {
-          const status = objectAt(await custom("configurationstates", `speaker-${nodeName}`), "status")
+          const status = getObjectAt(await custom("configurationstates", `speaker-${nodeName}`), "status")
           return status["result"] === wanted && status
         })
       t.regex(
-        textOf((await result("Invalid"))["errorSummary"]),
+        asString((await result("Invalid"))["errorSummary"]),
         /secret ref not found for peer config "metallb-system"\/"locked"/,
       )
       const password = Buffer.from("secret").toString("base64")
@@ -182,7 +182,7 @@ export const speakerScenarios: readonly Scenario[] = [
       await until("the speaker's first result", timeoutMs, async () => {
         return (
           "result-0" in
-          objectAt(
+          getObjectAt(
             await cluster.read(`/api/v1/namespaces/${installNamespace}/configmaps/troupe-address-probes`),
             "data",
           )
@@ -250,7 +250,7 @@ export const speakerScenarios: readonly Scenario[] = [
 
       // Remove the owner reference.
       const [status] = await objectsOf(cluster, "metallb.io/v1beta1/servicel2statuses")
-      const name = textOf(objectAt(status, "metadata")["name"])
+      const name = asString(getObjectAt(status, "metadata")["name"])
       const patch = JSON.stringify({ metadata: { ownerReferences: null } })
       await ok(["patch", "servicel2status", name, "-n", installNamespace, "--type=merge", "-p", patch])
       await until("the owner", timeoutMs, async () => (await owners()) === "speaker-1")
@@ -268,7 +268,9 @@ export const speakerScenarios: readonly Scenario[] = [
       await until("no ServiceL2Status", timeoutMs, async () => (await owners()) === undefined)
       await apply(layer2Advertisement("all"))
       await until("an Event that counts two", timeoutMs, async () => {
-        const events = listOf((await read(`/api/v1/namespaces/${apps}/events`))?.["items"]).map((one) => objectAt(one))
+        const events = asArray((await read(`/api/v1/namespaces/${apps}/events`))?.["items"]).map((one) =>
+          getObjectAt(one),
+        )
         return events.some(({ reason, count }) => reason === "nodeAssigned" && count === 2)
       })
 
@@ -322,8 +324,8 @@ export const speakerScenarios: readonly Scenario[] = [
 
 const sessionStates = "troupe.dev/v1beta1/bgpsessionstates"
 const ownersOf = (object: JsonObject): string =>
-  listOf(objectAt(object, "metadata")["ownerReferences"])
-    .map((owner) => textOf(objectAt(owner)["name"]))
+  asArray(getObjectAt(object, "metadata")["ownerReferences"])
+    .map((owner) => asString(getObjectAt(owner)["name"]))
     .join()
 /** The scenario's network namespace has no other listener. */
 const metricsPort = 9120
@@ -331,5 +333,5 @@ const metricsPort = 9120
 async function objectsOf({ read }: ScenarioCluster, kind: string): Promise<readonly JsonObject[]> {
   const [group, version, plural] = kind.split("/")
   const list = await read(`/apis/${group}/${version}/namespaces/${installNamespace}/${plural}`)
-  return listOf(list?.["items"]).map((one) => objectAt(one))
+  return asArray(list?.["items"]).map((one) => getObjectAt(one))
 }

@@ -1,5 +1,5 @@
 import { parseAllDocuments } from "yaml"
-import { isObject, type JsonObject, listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { until } from "../../../lab/wait.ts"
 import type { Daemon } from "../../support/controller/daemon.ts"
 import { apps, bfdProfile, bgpPeer, installNamespace, pool } from "./objects.ts"
@@ -17,9 +17,9 @@ function reachable(documents: readonly JsonObject[], port: number): readonly Jso
     if (document["kind"] === "Service")
       return { ...document, spec: { type: "ExternalName", externalName: "127.0.0.1" } }
     if (document["kind"] !== "ValidatingWebhookConfiguration") return document
-    const webhooks = listOf(document["webhooks"]).map((webhook) => {
-      const service = { ...objectAt(webhook, "clientConfig", "service"), port }
-      return { ...objectAt(webhook), clientConfig: { service } }
+    const webhooks = asArray(document["webhooks"]).map((webhook) => {
+      const service = { ...getObjectAt(webhook, "clientConfig", "service"), port }
+      return { ...getObjectAt(webhook), clientConfig: { service } }
     })
     return { ...document, webhooks }
   })
@@ -30,7 +30,7 @@ async function startWebhooks(
 ): Promise<{ readonly daemon: Daemon; readonly end: () => Promise<void> }> {
   const { apply, read, request, ok } = cluster
   await cluster.daemons.stopController()
-  const documents = parseAllDocuments(deployed("webhooks.yaml")).map((document) => objectAt(document.toJS()))
+  const documents = parseAllDocuments(deployed("webhooks.yaml")).map((document) => getObjectAt(document.toJS()))
   const isSecret = ({ kind }: JsonObject) => kind === "Secret"
   // The manifests create the Secret, and the controller fills it.
   await apply(...documents.filter(isSecret))
@@ -44,9 +44,9 @@ async function startWebhooks(
   await apply(...reachable(documents, port).filter((document) => !isSecret(document)))
   await conversionPort(cluster, port)
   const trusted = async () => {
-    const caOf = (config: unknown) => textOf(objectAt(config)["caBundle"])
-    const webhooks = listOf((await read(configuration))?.["webhooks"]).map((one) => objectAt(one, "clientConfig"))
-    const conversion = objectAt(await read(definition), "spec", "conversion", "webhook", "clientConfig")
+    const caOf = (config: unknown) => asString(getObjectAt(config)["caBundle"])
+    const webhooks = asArray((await read(configuration))?.["webhooks"]).map((one) => getObjectAt(one, "clientConfig"))
+    const conversion = getObjectAt(await read(definition), "spec", "conversion", "webhook", "clientConfig")
     return [...webhooks, conversion].every((config) => caOf(config) !== "")
   }
   await until("the CA in every webhook", timeoutMs, trusted)
@@ -142,9 +142,9 @@ export const webhookScenarios: readonly Scenario[] = [
       const { end } = await startWebhooks(cluster)
       try {
         const bundles = async () =>
-          listOf((await read(configuration))?.["webhooks"])
+          asArray((await read(configuration))?.["webhooks"])
             .filter(isObject)
-            .map((webhook) => textOf(objectAt(webhook, "clientConfig")["caBundle"]))
+            .map((webhook) => asString(getObjectAt(webhook, "clientConfig")["caBundle"]))
         const before = await bundles()
         await ok(["delete", "secret", "metallb-webhook-cert", "-n", installNamespace])
         await until("a new CA", timeoutMs, async () =>

@@ -5,9 +5,9 @@ import test from "ava"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { addService, applyConfiguration } from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { debugSocket } from "../../../admin/connect/local-labs.ts"
-import { layout } from "../../../lab/layout.ts"
-import { ipBatch } from "../../../lab/run.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { runIpBatch } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { RedisServer } from "../../support/witness/redis-server.ts"
@@ -26,7 +26,7 @@ test.after.always(async () => {
 
 function statusOf(of: Lab, node: string): Promise<SpeakerStatus | undefined> {
   return new Promise((resolve) => {
-    const at = { socketPath: debugSocket(of.layout, node), path: "/debug/status", timeout: 2000, agent: false }
+    const at = { socketPath: getDebugSocketPath(of.layout, node), path: "/debug/status", timeout: 2000, agent: false }
     const request = http.get(at, (response) => {
       let body = ""
       response.setEncoding("utf8").on("data", (text: string) => {
@@ -44,7 +44,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   fs.writeFileSync(password, "for-this-test\n")
   await redis.start()
   const speakerFlags = [`--witness=${redis.url}`, `--witness-password-file=${password}`, "--witness-prefix=lab:"]
-  const it = await startLab(layout(`witness-${process.pid}`, 3), { report: () => undefined }, { speakerFlags })
+  const it = await startLab(createLabLayout(`witness-${process.pid}`, 3), { report: () => undefined }, { speakerFlags })
   lab = it
   await applyConfiguration(it)
   const address = await addService(it, "web")
@@ -69,7 +69,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   t.true((await witnesses()).every(({ up }) => up === true))
 
   const { namespace } = it.layout.switch
-  await ipBatch(namespace, [
+  await runIpBatch(namespace, [
     "link add other type bridge stp_state 0",
     "link set other up",
     `link set ${leader} master other`,
@@ -99,7 +99,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
     "each goes on serving its side",
   )
 
-  await ipBatch(namespace, [`link set ${leader} master lan`])
+  await runIpBatch(namespace, [`link set ${leader} master lan`])
   const after = await settled()
   t.is(await redis.cli("-a", "for-this-test", "--no-auth-warning", "HKEYS", `lab:claims:${address}`), after)
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import type { ExecutionContext } from "ava"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
-import { definitions } from "../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { requires } from "../../support/requires.ts"
 
 // Runs an unmodified kubectl against the embedded API server. `KUBECTL` selects another binary.
@@ -42,7 +42,7 @@ interface User {
 async function user(t: ExecutionContext): Promise<User> {
   const home = mkdtempSync(path.join(tmpdir(), "troupe-kubectl-"))
   const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } }
-  const api = await startEmbeddedApi({ listen: [{}], definitions, seeds: [namespace] })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, seeds: [namespace] })
   t.teardown(async () => {
     await api.close()
     rmSync(home, { recursive: true })

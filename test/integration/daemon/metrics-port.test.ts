@@ -7,10 +7,10 @@ import path from "node:path"
 import { promisify } from "node:util"
 import type { ExecutionContext } from "ava"
 import { openMetrics } from "../../../daemon/http/metrics-port.ts"
-import { text } from "../../../daemon/http/serve.ts"
+import { textResponse } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { createAccessCheck } from "../../../kubernetes/client/access.ts"
-import { realTime } from "../../../kubernetes/client/time.ts"
+import { systemClock } from "../../../kubernetes/client/time.ts"
 import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../support/requires.ts"
 
@@ -64,7 +64,7 @@ async function reviewer(t: ExecutionContext) {
   const { port } = server.address() as AddressInfo
   let nowMs = 0
   const cluster = await connectTo({ url: `http://127.0.0.1:${port}` })
-  const time = { ...realTime, monotonicMs: () => nowMs }
+  const time = { ...systemClock, monotonicMs: () => nowMs }
   const access = createAccessCheck({ cluster, nonResourceURL: "/metrics", time })
   t.teardown(async () => {
     await cluster.close()
@@ -86,7 +86,7 @@ async function opened(t: ExecutionContext, certDirectory = "") {
     certDirectory,
     settings: { minVersion: "TLSv1.3" },
     access: api.access,
-    metrics: () => text("metallb_allocator_addresses_total 4"),
+    metrics: () => textResponse("metallb_allocator_addresses_total 4"),
     log,
   })
   if (!served.ok) throw new Error(served.error)

@@ -8,7 +8,7 @@ import { promisify } from "node:util"
 import ava from "ava"
 import { watchCertificateFiles, readCertificateFiles } from "../../../daemon/http/certificate-files.ts"
 import type { ServerTls } from "../../../daemon/http/http-server.ts"
-import { type HttpHandler, type HttpServer, serve, text } from "../../../daemon/http/serve.ts"
+import { type HttpHandler, type HttpServer, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { parseTlsSettings } from "../../../daemon/flags/tls.ts"
 import { until } from "../../../lab/wait.ts"
 import type { KeyPair } from "../../../kubernetes/certificates/certificates.ts"
@@ -32,8 +32,12 @@ const settingsOf = (suites: string, curves: string, version: string): ServerTls[
   if (!settings.ok) throw new Error(settings.error)
   return settings.value
 }
-async function serving(tls: Partial<ServerTls>, handler: HttpHandler = () => text("here"), bodyLimitBytes?: number) {
-  const served = await serve(
+async function serving(
+  tls: Partial<ServerTls>,
+  handler: HttpHandler = () => textResponse("here"),
+  bodyLimitBytes?: number,
+) {
+  const served = await serveHttp(
     {
       host: "127.0.0.1",
       port: 0,
@@ -128,7 +132,7 @@ test("HTTP/2 is off unless enabled", async (t) => {
 })
 
 test("a body up to the limit arrives complete, and a larger one gets 413", async (t) => {
-  const server = await serving({}, ({ body }) => text(String(body.length)), 1000)
+  const server = await serving({}, ({ body }) => textResponse(String(body.length)), 1000)
   const post = (size: number) => {
     const file = path.join(directory, `body-${size}`)
     fs.writeFileSync(file, "x".repeat(size))
@@ -140,7 +144,7 @@ test("a body up to the limit arrives complete, and a larger one gets 413", async
 })
 
 test("a certificate without its key gives an error that quotes neither", async (t) => {
-  const served = await serve(
+  const served = await serveHttp(
     {
       host: "127.0.0.1",
       port: 0,

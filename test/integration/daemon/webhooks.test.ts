@@ -6,9 +6,9 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import ava from "ava"
-import { objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
-import { definitions } from "../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
 import { until } from "../../../lab/wait.ts"
 import { peer } from "../../support/cli/small-cluster.ts"
@@ -50,7 +50,7 @@ function controller(server: string, ...args: readonly string[]) {
 }
 
 test.serial("curl and openssl verify a webhook-only controller with the CA in the Secret", async (t) => {
-  const api = await startEmbeddedApi({ listen: [{}], definitions })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions })
   t.teardown(() => api.close())
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   const daemon = controller(
@@ -75,11 +75,11 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   await until(
     "its ConfigurationState",
     30_000,
-    async () => objectAt(state(), "status")["result"] === "Unknown" || undefined,
+    async () => getObjectAt(state(), "status")["result"] === "Unknown" || undefined,
   )
   const secret = api.objects.get("v1", "Secret", "metallb-webhook-cert", namespace)
   const ca = path.join(directory, "ca.crt")
-  fs.writeFileSync(ca, Buffer.from(textOf(objectAt(secret, "data")["ca.crt"]), "base64"))
+  fs.writeFileSync(ca, Buffer.from(asString(getObjectAt(secret, "data")["ca.crt"]), "base64"))
   const { stdout: shown } = await run("sh", [
     "-c",
     `openssl s_client -connect 127.0.0.1:${port} -CAfile ${ca} -verify_return_error -verify_hostname ${dnsName} -servername ${dnsName} </dev/null`,
@@ -138,7 +138,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
 })
 
 test.serial("without rotation the files are served once they exist, and a busy port blocks nothing else", async (t) => {
-  const api = await startEmbeddedApi({ listen: [{}], definitions })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions })
   t.teardown(() => api.close())
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   const blocker = createServer().listen(0, "0.0.0.0")

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from "node:fs"
 import path from "node:path"
 import { parse, stringify } from "yaml"
-import { listOf, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { chart, chartWith, render, type Request } from "./helm.ts"
@@ -18,7 +18,9 @@ interface Rule {
 async function rules(settings: object, request: Request = {}): Promise<readonly Rule[]> {
   const values = { prometheus: { prometheusRule: { enabled: true, ...settings } } }
   const object = (await render({ ...request, values })).find(({ kind }) => kind === "PrometheusRule")
-  return listOf(objectAt(object, "spec")["groups"]).flatMap((group) => listOf(objectAt(group)["rules"])) as Rule[]
+  return asArray(getObjectAt(object, "spec")["groups"]).flatMap((group) =>
+    asArray(getObjectAt(group)["rules"]),
+  ) as Rule[]
 }
 
 test("without settings the chart has the alerts of the file", async (t) => {
@@ -81,14 +83,14 @@ test("the dashboard is a ConfigMap that Grafana's sidecar finds", async (t) => {
   t.teardown(() => rmSync(directory, { recursive: true }))
   const values = { dashboards: { enabled: true, labels: { folder: "network" }, annotations: { owner: "network" } } }
   const found = (await render({ chart: directory, values })).find(
-    ({ metadata }) => objectAt(metadata)["name"] === "metallb-dashboard",
+    ({ metadata }) => getObjectAt(metadata)["name"] === "metallb-dashboard",
   )
-  t.is(textOf(objectAt(found, "data")["troupe.json"]).trim(), json)
-  t.like(objectAt(found, "metadata", "labels"), { grafana_dashboard: "1", folder: "network" })
-  t.deepEqual(objectAt(found, "metadata", "annotations"), { owner: "network" })
+  t.is(asString(getObjectAt(found, "data")["troupe.json"]).trim(), json)
+  t.like(getObjectAt(found, "metadata", "labels"), { grafana_dashboard: "1", folder: "network" })
+  t.deepEqual(getObjectAt(found, "metadata", "annotations"), { owner: "network" })
   t.false(
     (await render({ chart: directory })).some(
-      ({ kind, data }) => kind === "ConfigMap" && objectAt(data)["troupe.json"],
+      ({ kind, data }) => kind === "ConfigMap" && getObjectAt(data)["troupe.json"],
     ),
   )
 })

@@ -2,11 +2,11 @@ import { spawnSync } from "node:child_process"
 import { readFileSync, rmSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { parse } from "yaml"
-import { components, daemonContainer } from "../../../cli/migrate/installed.ts"
-import { effectiveValue, predictSettings, readSettings } from "../../../cli/migrate/settings.ts"
+import { metallbComponents, findDaemonContainer } from "../../../cli/migrate/installed.ts"
+import { getEffectiveValue, predictSettings, readSettings } from "../../../cli/migrate/settings.ts"
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../daemon/flags/parse.ts"
-import { listOf, objectAt, textOf, textsOf } from "../../../kubernetes/client/json.ts"
+import { asArray, getObjectAt, asString, asStringArray } from "../../../kubernetes/client/json.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { differences } from "./differences.ts"
@@ -47,7 +47,7 @@ function plainNames(object: Manifest): Manifest {
 
 /** Removes the object's own labels. Those of Pods and selectors stay. */
 const withoutLabels = (object: Manifest): Manifest => {
-  const { labels: _, ...metadata } = objectAt(object, "metadata")
+  const { labels: _, ...metadata } = getObjectAt(object, "metadata")
   return { ...object, metadata }
 }
 
@@ -55,10 +55,10 @@ test("a release name may look like another YAML type", async (t) => {
   const isText = (value: unknown) => typeof value === "string"
   for (const release of ["123", "true", "null", "1.5"])
     for (const object of await render({ release, values: { nameOverride: "7" } })) {
-      const { labels } = objectAt(object, "metadata")
-      const { template, selector } = objectAt(object, "spec")
-      const all = [labels, objectAt(template, "metadata")["labels"], objectAt(selector)["matchLabels"]]
-      for (const one of all) t.true(Object.values(objectAt(one)).every(isText), `${release}: ${nameOf(object)}`)
+      const { labels } = getObjectAt(object, "metadata")
+      const { template, selector } = getObjectAt(object, "spec")
+      const all = [labels, getObjectAt(template, "metadata")["labels"], getObjectAt(selector)["matchLabels"]]
+      for (const one of all) t.true(Object.values(getObjectAt(one)).every(isText), `${release}: ${nameOf(object)}`)
     }
   // For Kubernetes `on` is true, though not for YAML 1.2.
   t.regex((await template({ release: "on" })).text, /^ +app\.kubernetes\.io\/instance: "on"$/m)
@@ -81,7 +81,7 @@ test("the chart leaves out what the controller writes, so that Argo CD and Flux 
 test("a file with every key of MetalLB's chart renders, with our images beside FRR's", async (t) => {
   const objects = await render({ values: metallbValues })
   const images = objects.flatMap((object) =>
-    containersOf(object).map(({ name, image }) => `${textOf(name)} ${textOf(image).split(":")[0]}`),
+    containersOf(object).map(({ name, image }) => `${asString(name)} ${asString(image).split(":")[0]}`),
   )
   t.deepEqual(images.sort(), [
     "controller troupe.invalid/troupe",
@@ -112,8 +112,8 @@ for (const [title, release, values, expected] of names) {
   test(`names are those of MetalLB's chart: ${title}`, async (t) => {
     const objects = await render({ release, values })
     const speaker = objects.find(({ kind }) => kind === "DaemonSet")
-    t.is(objectAt(speaker, "metadata")["name"], expected)
-    t.deepEqual(objectAt(speaker, "spec", "selector")["matchLabels"], {
+    t.is(getObjectAt(speaker, "metadata")["name"], expected)
+    t.deepEqual(getObjectAt(speaker, "spec", "selector")["matchLabels"], {
       "app.kubernetes.io/name": "nameOverride" in values ? "lb" : "metallb",
       "app.kubernetes.io/instance": release,
       "app.kubernetes.io/component": "speaker",
@@ -127,10 +127,10 @@ test("CRDs survive an uninstall, and use the conversion webhook in the release's
   )
   t.is(definitions.length, Object.keys(readDefinitions()).length)
   for (const definition of definitions)
-    t.is(objectAt(definition, "metadata", "annotations")["helm.sh/resource-policy"], "keep", nameOf(definition))
+    t.is(getObjectAt(definition, "metadata", "annotations")["helm.sh/resource-policy"], "keep", nameOf(definition))
   const peers = definitions.find((definition) => nameOf(definition).endsWith("bgppeers.metallb.io"))
-  const { service } = objectAt(peers, "spec", "conversion", "webhook", "clientConfig")
-  t.is(objectAt(service)["namespace"], "balancers")
+  const { service } = getObjectAt(peers, "spec", "conversion", "webhook", "clientConfig")
+  t.is(getObjectAt(service)["namespace"], "balancers")
 })
 
 const readDefinitions = () =>
@@ -203,9 +203,9 @@ for (const [title, values] of all) {
   test(`the daemons accept every flag that the chart sets: ${title}`, async (t) => {
     for (const object of await render({ values })) {
       for (const { name, args, env } of containersOf(object)) {
-        const set = listOf(env).map((one) => [textOf(objectAt(one)["name"]), textOf(objectAt(one)["value"])])
+        const set = asArray(env).map((one) => [asString(getObjectAt(one)["name"]), asString(getObjectAt(one)["value"])])
         const flags = name === "speaker" ? speakerFlags : controllerFlags
-        const parsed = parseFlags(flags, textsOf(args), Object.fromEntries(set) as Record<string, string>)
+        const parsed = parseFlags(flags, asStringArray(args), Object.fromEntries(set) as Record<string, string>)
         t.true(parsed.ok, parsed.ok ? "" : parsed.error)
         const known = flags.map((flag) => flag.env)
         for (const [variable] of set) t.true(known.includes(variable), variable)
@@ -217,7 +217,7 @@ for (const [title, values] of all) {
 test("migrate check predicts the flags and variables of the chart and of the manifests", async (t) => {
   const inputs = [
     {},
-    objectAt(metallbValues),
+    getObjectAt(metallbValues),
     {
       nameOverride: "lb",
       frrk8s: { external: true, namespace: "frr", secretPassthrough: true },
@@ -231,18 +231,18 @@ test("migrate check predicts the flags and variables of the chart and of the man
   for (const values of [undefined, ...inputs]) {
     const objects = values
       ? await render({ release: "prod", values })
-      : components.flatMap((name) => manifestsIn(read(`../../../deploy/${name}.yaml`)))
-    for (const component of components) {
+      : metallbComponents.flatMap((name) => manifestsIn(read(`../../../deploy/${name}.yaml`)))
+    for (const component of metallbComponents) {
       const actual = readSettings(
         component,
-        objects.map((object) => daemonContainer(object, component)).find(Boolean) ?? {},
+        objects.map((object) => findDaemonContainer(object, component)).find(Boolean) ?? {},
       )
       const predicted = predictSettings(component, values && { releaseName: "prod", chartName: "metallb", values })
       for (const setting of [...actual.keys(), ...predicted.keys()])
-        t.is(effectiveValue(component, predicted, setting), effectiveValue(component, actual, setting), setting)
+        t.is(getEffectiveValue(component, predicted, setting), getEffectiveValue(component, actual, setting), setting)
     }
   }
 })
 
 const containersOf = (object: Manifest) =>
-  listOf(objectAt(object, "spec", "template", "spec")["containers"]).map((container) => objectAt(container))
+  asArray(getObjectAt(object, "spec", "template", "spec")["containers"]).map((container) => getObjectAt(container))

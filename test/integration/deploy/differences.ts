@@ -1,4 +1,4 @@
-import { isObject, textOf } from "../../../kubernetes/client/json.ts"
+import { isObject, asString } from "../../../kubernetes/client/json.ts"
 import { type Manifest, nameOf } from "./manifests.ts"
 
 /**
@@ -14,11 +14,11 @@ export function differences(before: readonly Manifest[], after: readonly Manifes
     old.delete(name)
     if (was) lines.push(...changes(leaves(was), leaves(object)).map((change) => `${name}: ${change}`))
     else if (before.some(({ kind }) => kind === object["kind"]) && noneStays(object, before, after))
-      lines.push(`new: every ${textOf(object["kind"])}`)
+      lines.push(`new: every ${asString(object["kind"])}`)
     else lines.push(`new: ${name}`)
   }
   for (const [name, object] of old)
-    lines.push(noneStays(object, before, after) ? `gone: every ${textOf(object["kind"])}` : `gone: ${name}`)
+    lines.push(noneStays(object, before, after) ? `gone: every ${asString(object["kind"])}` : `gone: ${name}`)
   return [...new Set(lines)]
     .map((line) => line.replace("metallb-system/", "").replace("spec.template.spec.", "pod."))
     .sort()

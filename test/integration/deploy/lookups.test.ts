@@ -1,6 +1,6 @@
 import type { ExecutionContext } from "ava"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
-import { definitions } from "../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -11,7 +11,11 @@ import { notes } from "./helm.ts"
 const test = requires(helmProgram)
 const namespace = "metallb-system"
 
-async function cluster(t: ExecutionContext, seeds: readonly JsonObject[] = [], known: typeof definitions = []) {
+async function cluster(
+  t: ExecutionContext,
+  seeds: readonly JsonObject[] = [],
+  known: typeof customResourceDefinitions = [],
+) {
   const installNamespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } }
   const server = await startEmbeddedApi({ listen: [{}], definitions: known, seeds: [installNamespace, ...seeds] })
   t.teardown(() => server.close())
@@ -41,7 +45,7 @@ test("if pools exist, the notes explain how to list announcements", async (t) =>
     metadata: { name: "first", namespace },
     spec: { addresses: ["192.0.2.0/24"] },
   }
-  const { text } = await notes(await cluster(t, [pool], definitions), { crds: { enabled: false } })
+  const { text } = await notes(await cluster(t, [pool], customResourceDefinitions), { crds: { enabled: false } })
   t.regex(text, /kubectl -n metallb-system exec daemonset\/metallb-speaker -- \/troupe status/)
 })
 

@@ -1,5 +1,5 @@
 import { parse } from "yaml"
-import { type JsonObject, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 
 export type Manifest = JsonObject
 
@@ -19,7 +19,7 @@ function manifestIn(text: string): readonly Manifest[] {
 
 /** `Kind namespace/name`, or `Kind name`. */
 export function nameOf(object: Manifest): string {
-  const { name, namespace } = objectAt(object, "metadata")
-  const prefix = namespace === undefined ? "" : `${textOf(namespace)}/`
-  return `${textOf(object["kind"])} ${prefix}${textOf(name)}`
+  const { name, namespace } = getObjectAt(object, "metadata")
+  const prefix = namespace === undefined ? "" : `${asString(namespace)}/`
+  return `${asString(object["kind"])} ${prefix}${asString(name)}`
 }

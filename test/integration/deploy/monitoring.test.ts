@@ -5,7 +5,7 @@ import path from "node:path"
 import test from "ava"
 import { parse, stringify } from "yaml"
 import { applyDashboardVariables } from "../../../deploy/grafana/dashboard.ts"
-import { rows } from "../../../deploy/grafana/panels.ts"
+import { dashboardRows } from "../../../deploy/grafana/panels.ts"
 import { requires } from "../../support/requires.ts"
 
 const rulesFile = new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url)
@@ -39,7 +39,7 @@ withPromtool("each alert fires when it should, and is silent otherwise", (t) => 
 })
 
 withPromtool("Prometheus can read each query of the dashboard", (t) => {
-  const queries = rows.flatMap(({ panels }) =>
+  const queries = dashboardRows.flatMap(({ panels }) =>
     panels.flatMap((panel) => panel.queries.map((query) => ({ panel, query }))),
   )
   const rules = queries.map(({ panel, query }, i) => ({

@@ -6,7 +6,12 @@ import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
-import { chartArchive, commandArchive, manifests, packageOf } from "../../../deploy/release/files.ts"
+import {
+  buildChartArchive,
+  buildCommandArchive,
+  renderManifests,
+  readPackageJson,
+} from "../../../deploy/release/files.ts"
 import { addresses, namespace, pool, service, stage } from "../../support/controller/processes.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -14,7 +19,7 @@ import { requires } from "../../support/requires.ts"
 import { until } from "../../support/supervision/harness.ts"
 
 const project = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "")
-const { version } = packageOf(project)
+const { version } = readPackageJson(project)
 
 const unpack = async (archive: Buffer, directory: string): Promise<void> => {
   const file = path.join(temporaryDirectory(), "archive.tgz")
@@ -43,14 +48,14 @@ const kustomize = spawnSync("kubectl", ["kustomize", path.join(project, "deploy"
 const withKubectl = requires("kubectl")
 
 withKubectl("the manifests in one file are what `kubectl apply -k deploy` applies", (t) => {
-  const text = manifests(project)
+  const text = renderManifests(project)
   t.deepEqual(objectsIn(text), objectsIn(kustomize.stdout))
   t.is(text.split(`image: troupe.invalid/troupe:${version}\n`).length, 3)
 })
 
 test("the chart's archive has the version of the package, and the same bytes each time", async (t) => {
-  const archive = await chartArchive(project)
-  t.deepEqual(await chartArchive(project), archive)
+  const archive = await buildChartArchive(project)
+  t.deepEqual(await buildChartArchive(project), archive)
   const directory = temporaryDirectory()
   await unpack(archive, directory)
   const chart = fs.readFileSync(path.join(directory, "troupe/Chart.yaml"), "utf8")
@@ -60,7 +65,7 @@ test("the chart's archive has the version of the package, and the same bytes eac
 test("the command runs where npm installs it, from any directory", async (t) => {
   const directory = temporaryDirectory()
   const packageDirectory = path.join(directory, "lib/node_modules/troupe")
-  await unpack(await commandArchive(project), path.join(directory, "unpacked"))
+  await unpack(await buildCommandArchive(project), path.join(directory, "unpacked"))
   fs.mkdirSync(path.dirname(packageDirectory), { recursive: true })
   fs.renameSync(path.join(directory, "unpacked/package"), packageDirectory)
   const run = (program: string, ...args: readonly string[]) =>

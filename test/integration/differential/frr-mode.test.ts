@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import ava from "ava"
-import { specs } from "../../../config/resources/specs.ts"
-import { objectAt } from "../../../kubernetes/client/json.ts"
+import { specSchemas } from "../../../config/resources/specs.ts"
+import { getObjectAt } from "../../../kubernetes/client/json.ts"
 import { frrSidecar } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { generateCases, type PeerCase } from "./generate.ts"
@@ -21,24 +21,26 @@ const pollMs = 500
 ava("the generated configurations set every field except vrf, which needs a kernel with VRF devices", (t) => {
   const cases = generateCases(1)
   const unsetFields = (schema: unknown, objects: readonly unknown[]) =>
-    Object.keys(objectAt(schema, "properties")).filter((field) => !objects.some((spec) => field in objectAt(spec)))
+    Object.keys(getObjectAt(schema, "properties")).filter(
+      (field) => !objects.some((spec) => field in getObjectAt(spec)),
+    )
   t.deepEqual(
     unsetFields(
-      specs.BGPPeer,
+      specSchemas.BGPPeer,
       cases.map(({ peer }) => peer),
     ),
     ["vrf"],
   )
   t.deepEqual(
     unsetFields(
-      specs.BFDProfile,
+      specSchemas.BFDProfile,
       cases.map(({ bfd }) => bfd),
     ),
     [],
   )
   t.deepEqual(
     unsetFields(
-      specs.BGPAdvertisement,
+      specSchemas.BGPAdvertisement,
       cases.map(({ advertisement }) => advertisement),
     ),
     [],

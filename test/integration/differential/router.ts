@@ -2,11 +2,11 @@ import { queryFrr } from "../../../daemon/frr/vty.ts"
 import {
   isObject,
   type JsonObject,
-  listOf,
-  numberOf,
-  objectAt,
+  asArray,
+  asNumber,
+  getObjectAt,
   parseJson,
-  textOf,
+  asString,
 } from "../../../kubernetes/client/json.ts"
 import { nodeAsn, type PeerCase } from "./generate.ts"
 
@@ -50,28 +50,28 @@ export async function readRouter(directory: string, cases: readonly PeerCase[]):
     return parseJson(answer.value)
   }
   const neighbors = await show("bgpd", "bgp neighbors")
-  const bfdSessions = listOf(await show("bfdd", "bfd peers")).filter(isObject)
-  const bfdCounters = listOf(await show("bfdd", "bfd peers counters")).filter(isObject)
+  const bfdSessions = asArray(await show("bfdd", "bfd peers")).filter(isObject)
+  const bfdCounters = asArray(await show("bfdd", "bfd peers counters")).filter(isObject)
   const paths: JsonObject[] = []
   for (const family of families)
-    for (const prefix of Object.keys(objectAt(await show("bgpd", `bgp ${family} unicast`), "routes")))
-      for (const path of listOf(objectAt(await show("bgpd", `bgp ${family} unicast ${prefix}`))["paths"]))
-        paths.push({ ...objectAt(path), prefix })
+    for (const prefix of Object.keys(getObjectAt(await show("bgpd", `bgp ${family} unicast`), "routes")))
+      for (const path of asArray(getObjectAt(await show("bgpd", `bgp ${family} unicast ${prefix}`))["paths"]))
+        paths.push({ ...getObjectAt(path), prefix })
 
   return cases.map(({ neighbor }) => {
     const isNeighbor = (entry: JsonObject) => [entry["peer"], entry["peerId"], entry["interface"]].includes(neighbor)
-    const session = objectAt(neighbors, neighbor)
-    const routes = paths.filter((path) => isNeighbor(objectAt(path, "peer")))
+    const session = getObjectAt(neighbors, neighbor)
+    const routes = paths.filter((path) => isNeighbor(getObjectAt(path, "peer")))
     const bfd = bfdSessions.find(isNeighbor)
     const view = {
       ...pick(session, /^(remoteAs|remoteRouterId|hostForeign|bgpTimerHoldTimeMsecs)$/),
       isEstablished: session["bgpState"] === "Established",
       capabilities: session["neighborCapabilities"],
       prefixes: routes.map(({ prefix }) => prefix).join(" "),
-      routes: Object.fromEntries(routes.map((path) => [textOf(path["prefix"]), attributesOf(path)])),
+      routes: Object.fromEntries(routes.map((path) => [asString(path["prefix"]), attributesOf(path)])),
       bfd: bfd && {
         ...pick(bfd, /^(status|multihop|remote-.*(interval|multiplier))$/),
-        returnsEchoes: numberOf(bfdCounters.find(isNeighbor)?.["echo-packet-input"]) > 0,
+        returnsEchoes: asNumber(bfdCounters.find(isNeighbor)?.["echo-packet-input"]) > 0,
       },
     }
     return Object.fromEntries(flatten(view, []))
@@ -80,11 +80,11 @@ export async function readRouter(directory: string, cases: readonly PeerCase[]):
 
 const attributesOf = (path: JsonObject): JsonObject => ({
   ...pick(path, /^(origin|metric|locPrf|valid|stale|atomicAggregate)$/),
-  asPath: objectAt(path, "aspath")["string"],
-  communities: objectAt(path, "community")["string"],
-  largeCommunities: objectAt(path, "largeCommunity")["string"],
-  nextHop: objectAt(listOf(path["nexthops"])[0])["ip"],
-  linkLocalNextHop: objectAt(listOf(path["nexthops"])[1])["ip"],
+  asPath: getObjectAt(path, "aspath")["string"],
+  communities: getObjectAt(path, "community")["string"],
+  largeCommunities: getObjectAt(path, "largeCommunity")["string"],
+  nextHop: getObjectAt(asArray(path["nexthops"])[0])["ip"],
+  linkLocalNextHop: getObjectAt(asArray(path["nexthops"])[1])["ip"],
 })
 
 const pick = (object: JsonObject, keys: RegExp): JsonObject =>

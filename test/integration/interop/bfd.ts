@@ -1,10 +1,15 @@
-import { type BfdCommand, type BfdReport, bfdKey, type BfdSessionReport } from "../../../actors/bfd/messages.ts"
+import {
+  type BfdCommand,
+  type BfdReport,
+  toBfdSessionKey,
+  type BfdSessionReport,
+} from "../../../actors/bfd/messages.ts"
 import type { BfdPathStates } from "../../../actors/session/messages.ts"
 import type { BfdThreadConfig } from "../../../daemon/threads/bfd.ts"
-import { threadModule } from "../../../daemon/threads/thread.ts"
-import { descriptorTable } from "../../../io/descriptors.ts"
+import { getThreadModule } from "../../../daemon/threads/thread.ts"
+import { createDescriptorTable } from "../../../io/descriptors.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
-import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startSystem, type System } from "../../../supervision/system.ts"
 
@@ -29,16 +34,16 @@ const idFor = ({ peer, local }: Watched) => ({ peer, local, multihop: false })
 export function watch(all: readonly Watched[], onPaths: (paths: BfdPathStates) => void): BfdMonitor {
   const silent = (): void => {}
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
-  const system = startSystem({ name: "bfd", environment: realEnvironment(), log })
-  const config: BfdThreadConfig = { logLevel: "error", descriptors: descriptorTable() }
+  const system = startSystem({ name: "bfd", environment: createRealEnvironment(), log })
+  const config: BfdThreadConfig = { logLevel: "error", descriptors: createDescriptorTable() }
   // Long intervals tolerate a busy machine. The test checks interoperability, not speed.
   const profile = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 5 }
   let sessions: BfdReport["sessions"] = []
-  const session = (watched: Watched) => sessions.find(({ key }) => key === bfdKey(idFor(watched)))
+  const session = (watched: Watched) => sessions.find(({ key }) => key === toBfdSessionKey(idFor(watched)))
   const actor: Actor<undefined, undefined, Message> = {
     kind: "watching",
     start(_, context) {
-      const entry = { kind: "module", url: threadModule("bfd"), config } as const
+      const entry = { kind: "module", url: getThreadModule("bfd"), config } as const
       context.spawnThread<BfdCommand>({ id: "bfd", entry, started: (bfd) => ({ kind: "started", bfd }) })
       return undefined
     },

@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises"
 import type { BgpCommand, RouteGroup, SessionReport } from "../../../actors/session/messages.ts"
-import { refTo } from "../../../supervision/system.ts"
+import { createActorRef } from "../../../supervision/system.ts"
 import { type Speaker, startSpeaker, until } from "../../support/session/system.ts"
 import { type BfdMonitor, watch } from "./bfd.ts"
 import { birdRouter } from "./bird.ts"
@@ -130,7 +130,7 @@ export class Testbed {
   /** Starts BFD for the sessions that use it, and forwards its path states to BGP. */
   watchPaths(): void {
     const paths = this.all("bfd").map((session) => pathOf(session))
-    const bgp = refTo<BgpCommand>("/speaker/bgp")
+    const bgp = createActorRef<BgpCommand>("/speaker/bgp")
     this.bfdMonitor = watch(paths, (published) =>
       this.speakers.main.system.send(bgp, { kind: "paths", paths: published }),
     )

@@ -3,7 +3,7 @@ import type { Socket } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import { encodeAoKey, encodeAoKeyRemoval, encodeMd5Key } from "../../../io/tcp-options.ts"
 import { explainConnectTimeout, parseTcpExt } from "../../../io/tcp-counters.ts"
-import { listenTcp, prepareTcp, type TcpListener, type TcpTarget } from "../../../io/tcp-socket.ts"
+import { listenTcpWithOptions, prepareTcp, type TcpListener, type TcpTarget } from "../../../io/tcp-socket.ts"
 import { condition, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
@@ -28,7 +28,7 @@ function tryTo(t: ExecutionContext, to: TcpTarget, withinMs: number): Promise<st
 }
 
 async function listener(t: ExecutionContext, address: string): Promise<TcpListener> {
-  const listening = await listenTcp({ address, port: 0 })
+  const listening = await listenTcpWithOptions({ address, port: 0 })
   if (!listening.ok) throw new Error(listening.error.message)
   const accepted = new Set<Socket>()
   listening.value.server.on("connection", (socket) => {
@@ -65,7 +65,7 @@ for (const address of ["127.0.0.1", "::1"]) {
     const { port } = await listener(t, address)
     const to = { address, port, minimumTtl: 255 }
     t.regex(await tryTo(t, { ...to, ttl: 255 }, 300), /^silence: .*\(TCPMinTTLDrop of this host\)/)
-    const secure = await listenTcp({ address, port: 0, ttl: 255 })
+    const secure = await listenTcpWithOptions({ address, port: 0, ttl: 255 })
     if (!secure.ok) throw new Error(secure.error.message)
     t.teardown(() => secure.value.server.close())
     t.is(await tryTo(t, { ...to, port: secure.value.port, ttl: 255 }, 5_000), "connected")
@@ -106,10 +106,10 @@ for (const address of ["127.0.0.1", "::1"])
   })
 
 test("IPv4 and IPv6 listeners share a port", async (t) => {
-  const six = await listenTcp({ address: "::", port: 0, onlyIpv6: true })
+  const six = await listenTcpWithOptions({ address: "::", port: 0, onlyIpv6: true })
   if (!six.ok) throw new Error(six.error.message)
   t.teardown(() => six.value.server.close())
-  const four = await listenTcp({ address: "0.0.0.0", port: six.value.port })
+  const four = await listenTcpWithOptions({ address: "0.0.0.0", port: six.value.port })
   t.true(four.ok)
   if (four.ok) t.teardown(() => four.value.server.close())
 })
@@ -123,7 +123,7 @@ test("setting a password on a closed listener fails", async (t) => {
 
 test("listening on a port in use fails", async (t) => {
   const { port } = await listener(t, "127.0.0.1")
-  const second = await listenTcp({ address: "127.0.0.1", port })
+  const second = await listenTcpWithOptions({ address: "127.0.0.1", port })
   t.is(second.ok ? "" : second.error.message, `binding to 127.0.0.1 port ${port}: address already in use`)
 })
 

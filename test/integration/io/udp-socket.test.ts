@@ -1,7 +1,7 @@
 import { networkInterfaces } from "node:os"
 import ava from "ava"
 import { createRawLoop } from "../../../io/raw-loop.ts"
-import { datagramPort } from "../../../io/udp-socket.ts"
+import { createDatagramPort } from "../../../io/udp-socket.ts"
 import type { DatagramMetadata, DatagramPort, DatagramSocket, Endpoint } from "../../../supervision/environment.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -9,7 +9,7 @@ import { requires } from "../../support/requires.ts"
 const test = requires(linux)
 
 const loop = createRawLoop()
-const port: DatagramPort = datagramPort(loop)
+const port: DatagramPort = createDatagramPort(loop)
 ava.after.always(() => loop.stop())
 
 interface Got {

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
-import { cacheDirectory, digestOf } from "../../../deploy/image/cache.ts"
+import { getCacheDirectory, computeDigest } from "../../../deploy/image/cache.ts"
 
 const init = new URL("init", import.meta.url)
 /** The guest needs these modules to mount the host's files. It loads all others on demand. */
@@ -24,8 +24,8 @@ export function prepareKernel(): string {
   if (name === undefined) throw new Error("apt knows no Debian kernel for amd64. Run `apt-get update`.")
   const version = name.replace("linux-image-", "")
   const target = path.join(
-    cacheDirectory("kernels"),
-    `${version}-${digestOf("sha256", fs.readFileSync(init)).slice(0, 8)}`,
+    getCacheDirectory("kernels"),
+    `${version}-${computeDigest("sha256", fs.readFileSync(init)).slice(0, 8)}`,
   )
   if (fs.existsSync(target)) return target
 

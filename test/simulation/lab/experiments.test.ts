@@ -1,31 +1,35 @@
 import test from "ava"
 import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
-import { debugSocket } from "../../../admin/connect/local-labs.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import * as actions from "../../../lab/actions.ts"
-import { hostOf, startLab } from "../../../lab/lab.ts"
-import { layout } from "../../../lab/layout.ts"
+import { getNodeHost, startLab } from "../../../lab/lab.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { until } from "../../../lab/wait.ts"
 
 test("links and gossip can be cut on the simulated network", async (t) => {
-  const lab = await startLab(layout(`cut${process.pid}`, 3), { report: () => undefined }, { isSimulated: true })
+  const lab = await startLab(
+    createLabLayout(`cut${process.pid}`, 3),
+    { report: () => undefined },
+    { isSimulated: true },
+  )
   t.teardown(() => lab.stop())
   await actions.applyConfiguration(lab)
-  await actions.speakersAgree(lab)
+  await actions.waitForSpeakersToAgree(lab)
   const ip = await actions.addService(lab, "web")
-  const leader = hostOf(lab.layout, await actions.arpAnswerer(lab, ip))
+  const leader = getNodeHost(lab.layout, await actions.waitForArpReply(lab, ip))
 
   await lab.network.cutLink(leader, true)
-  const successor = await actions.arpAnswerer(lab, ip)
+  const successor = await actions.waitForArpReply(lab, ip)
   t.not(successor, leader.name)
   await lab.network.cutLink(leader, false)
-  await actions.answersAgain(lab, ip, leader.name)
+  await actions.waitForNodeToAnswer(lab, ip, leader.name)
 
   await lab.network.cutGossip(leader, true)
   await until("gossip to suspect the leader", 30_000, async () => {
-    const gossip = (await fetchSpeakerStatus(debugSocket(lab.layout, successor)))?.gossip
+    const gossip = (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, successor)))?.gossip
     return (
       typeof gossip === "object" && gossip.members.some(({ name, state }) => name === leader.name && state !== "alive")
     )
   })
-  await actions.answersAgain(lab, ip, leader.name)
+  await actions.waitForNodeToAnswer(lab, ip, leader.name)
 })

@@ -2,9 +2,9 @@ import type { AllocatorMetrics, LatestAllocation } from "../../../actors/allocat
 import { controllerActor, type ControllerMessage, type ControllerConfig } from "../../../actors/controller.ts"
 import { type HistoryFiles, historyActor, historyRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { refTo, startSystem, type System } from "../../../supervision/system.ts"
+import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../supervision/harness.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
@@ -40,7 +40,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
   api.configure({ pools: poolFactsOf(pools) })
   options.before?.(api)
   const log = recordingLog()
-  const system = startSystem({ name: "test", environment: options.environment ?? realEnvironment(), log })
+  const system = startSystem({ name: "test", environment: options.environment ?? createRealEnvironment(), log })
   const { loadBalancerClass, history: files, retention, probeStore } = options
   if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
   system.spawn({
@@ -48,7 +48,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     actor: controllerActor,
     config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && historyRef }),
   })
-  const allocator = refTo<ControllerMessage>("/controller/allocator")
+  const allocator = createActorRef<ControllerMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => ControllerMessage): Promise<R> => {
     for (;;) {
       const reply = await system.ask<ControllerMessage, R>(allocator, make, 5_000)

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import type { ExecutionContext } from "ava"
-import { replay } from "../../../actors/history/replay.ts"
+import { replayDecisions } from "../../../actors/history/replay.ts"
 import type { ServiceFacts } from "../../../config/facts.ts"
 import { simulate } from "../../../supervision/simulator/environment.ts"
 import { disk } from "../history/disk.ts"
@@ -9,7 +9,7 @@ import type { PoolSpecs } from "../pools.ts"
 import { service } from "../service.ts"
 import { startController } from "./running.ts"
 import type { ControllerCommand } from "../../../actors/controller.ts"
-import { refTo } from "../../../supervision/system.ts"
+import { createActorRef } from "../../../supervision/system.ts"
 
 /**
  * Starts a controller with retention and probes on virtual time. Services are in the namespace `ns`. After the test it
@@ -35,7 +35,7 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   t.teardown(async () => {
     await settle(system.stop())
     assert.deepEqual(running.duplicates, [])
-    assert.deepEqual(replay(history.recorded()).differences, [])
+    assert.deepEqual(replayDecisions(history.recorded()).differences, [])
   })
   await advance()
   return {
@@ -60,7 +60,7 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
     },
     /** Stops all of the controller's actors, calls `whileDown`, and starts them with empty state. */
     restart: async (whileDown?: () => void) => {
-      const controller = refTo<ControllerCommand>("/controller")
+      const controller = createActorRef<ControllerCommand>("/controller")
       await settle(
         system.ask<ControllerCommand, unknown>(controller, (replyTo) => ({ kind: "stand-by", replyTo }), 30_000),
       )

@@ -2,7 +2,12 @@ import { execFileSync, spawnSync } from "node:child_process"
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import { bfdKey, type BfdReport, type BfdSessionId, type BfdSessionReport } from "../../../actors/bfd/messages.ts"
+import {
+  toBfdSessionKey,
+  type BfdReport,
+  type BfdSessionId,
+  type BfdSessionReport,
+} from "../../../actors/bfd/messages.ts"
 import { type Program, until, Wire } from "../io/namespaces.ts"
 import type { SpeakerCommand } from "./programs/speaker.ts"
 
@@ -63,7 +68,7 @@ export class Network {
 
   /** Returns the session from the latest report. */
   session(id: BfdSessionId): BfdSessionReport | undefined {
-    return this.report()?.sessions.find(({ key }) => key === bfdKey(id))
+    return this.report()?.sessions.find(({ key }) => key === toBfdSessionKey(id))
   }
 
   report(): BfdReport | undefined {

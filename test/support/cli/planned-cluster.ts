@@ -1,14 +1,14 @@
 import { controllerActor } from "../../../actors/controller.ts"
 import type { AllocatorMessage, AllocatorMetrics, LatestAllocation } from "../../../actors/allocator/messages.ts"
-import { objectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
-import { kubernetesClusterApi } from "../../../kubernetes/client/cluster-api.ts"
-import { type JsonObject, objectAt, textOf } from "../../../kubernetes/client/json.ts"
+import { createObjectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
+import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
 import { conversions } from "../../../kubernetes/resources/convert.ts"
-import { definitions } from "../../../kubernetes/resources/definitions.ts"
-import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { refTo, startSystem } from "../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../supervision/system.ts"
 import { recordingLog } from "../supervision/harness.ts"
 import { connectTo, accelerated } from "../kubernetes/client/fake-api.ts"
 
@@ -47,7 +47,7 @@ const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 export async function plannedCluster(): Promise<PlannedCluster> {
   const server = await startEmbeddedApi({
     listen: [{}],
-    definitions,
+    definitions: customResourceDefinitions,
     conversions,
     serviceCidrs: ["10.96.0.0/16", "fd00:96::/108"],
   })
@@ -58,9 +58,9 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const time = accelerated(20)
   const cluster = await connectTo(server, { time })
   const log = recordingLog()
-  const api = kubernetesClusterApi(cluster, { namespace: installNamespace, log, time })
-  const system = startSystem({ name: "controller", environment: realEnvironment(), log })
-  const allocator = refTo<AllocatorMessage>("/controller/allocator")
+  const api = createClusterApi(cluster, { namespace: installNamespace, log, time })
+  const system = startSystem({ name: "controller", environment: createRealEnvironment(), log })
+  const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
     // The allocator may not have started yet.
     for (const deadline = performance.now() + 60_000; performance.now() < deadline; ) {
@@ -97,7 +97,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
       const key = `${metadata.namespace}/${metadata.name}`
       const known = await query<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
       // A former LoadBalancer is dropped once its status is cleared.
-      if (known === undefined && objectAt(spec)["type"] !== "LoadBalancer" && ingressOf(status) === "") continue
+      if (known === undefined && getObjectAt(spec)["type"] !== "LoadBalancer" && ingressOf(status) === "") continue
       if (known?.verdict === undefined || known.service.resourceVersion !== metadata.resourceVersion) return undefined
       if (known.verdict.decision.ingress.join(" ") !== ingressOf(status)) return undefined
     }
@@ -107,7 +107,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   return {
     server,
     objects: () =>
-      objectSet(
+      createObjectSet(
         kinds.flatMap(([apiVersion = "", kind = ""]) => server.objects.list(apiVersion, kind)),
         installNamespace,
       ),
@@ -115,16 +115,16 @@ export async function plannedCluster(): Promise<PlannedCluster> {
       const describeAll = {
         ...object,
         metadata: {
-          ...objectAt(object, "metadata"),
-          annotations: { ...objectAt(object, "metadata", "annotations"), [lastApplied]: JSON.stringify(object) },
+          ...getObjectAt(object, "metadata"),
+          annotations: { ...getObjectAt(object, "metadata", "annotations"), [lastApplied]: JSON.stringify(object) },
         },
       }
-      const { namespace, name } = objectAt(object, "metadata")
-      const kind = textOf(object["kind"])
-      const group = textOf(object["apiVersion"])
+      const { namespace, name } = getObjectAt(object, "metadata")
+      const kind = asString(object["kind"])
+      const group = asString(object["apiVersion"])
       const root = group.includes("/") ? `/apis/${group}` : `/api/${group}`
       const resource = `${kind.toLowerCase()}s`.replace(/ys$/, "ies")
-      const path = `${root}${namespace === undefined ? "" : `/namespaces/${textOf(namespace)}`}/${resource}/${textOf(name)}`
+      const path = `${root}${namespace === undefined ? "" : `/namespaces/${asString(namespace)}`}/${resource}/${asString(name)}`
       const query = { fieldManager: "test", force: true }
       const contentType = "application/apply-patch+yaml"
       const answer = await cluster.request({ verb: "patch", path, resource, query, body: describeAll, contentType })
@@ -157,8 +157,8 @@ export async function plannedCluster(): Promise<PlannedCluster> {
 }
 
 function ingressOf(status: unknown): string {
-  const ingress = objectAt(status, "loadBalancer")["ingress"]
-  return (Array.isArray(ingress) ? ingress : []).map((entry) => textOf(objectAt(entry)["ip"])).join(" ")
+  const ingress = getObjectAt(status, "loadBalancer")["ingress"]
+  return (Array.isArray(ingress) ? ingress : []).map((entry) => asString(getObjectAt(entry)["ip"])).join(" ")
 }
 
 async function until(holds: () => Promise<boolean>): Promise<void> {

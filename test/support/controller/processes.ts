@@ -4,7 +4,7 @@ import os from "node:os"
 import path from "node:path"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
 import { conversions } from "../../../kubernetes/resources/convert.ts"
-import { definitions } from "../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { type Daemon, startDaemon } from "./daemon.ts"
 
 export const namespace = "metallb-system"
@@ -21,7 +21,7 @@ export interface ControllerFixture {
 
 export async function stage(): Promise<ControllerFixture> {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-controllers-"))
-  const api = await startEmbeddedApi({ listen: [{}], definitions, conversions })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   const children: ChildProcess[] = []
   const kubeconfig = (server = api.url) => {

@@ -1,6 +1,6 @@
 import type { DesiredPeer } from "../../../actors/session/messages.ts"
 
-/** A peer as `desiredPeers` builds it for an FRR backend. */
+/** A peer as `selectDesiredPeers` builds it for an FRR backend. */
 export const exampleRouter: DesiredPeer = {
   name: "router",
   session: { myASN: 64512, peerASN: 64600, address: "192.0.2.254", port: 179, holdSeconds: 90 },

@@ -1,10 +1,10 @@
 import { spawn } from "node:child_process"
 import { existsSync } from "node:fs"
-import { type FrrFilesHost, frrFilesHost } from "../../../daemon/frr/files-host.ts"
-import { type ReloaderFiles, reloaderFiles } from "../../../daemon/frr/reloader-files.ts"
+import { type FrrFilesHost, createFrrFilesHost } from "../../../daemon/frr/files-host.ts"
+import { type ReloaderFiles, getReloaderFiles } from "../../../daemon/frr/reloader-files.ts"
 import { queryFrr } from "../../../daemon/frr/vty.ts"
-import { realTime } from "../../../kubernetes/client/time.ts"
-import { frrReloader } from "../../../lab/frr.ts"
+import { systemClock } from "../../../kubernetes/client/time.ts"
+import { defineFrrReloader } from "../../../lab/frr.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { until } from "../session/system.ts"
 import type { Site } from "./network.ts"
@@ -20,8 +20,8 @@ export interface FrrSidecar {
 
 /** Starts the speaker's FRR host and the reloader for the site's FRR, without any user configuration. */
 export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
-  const files = reloaderFiles(site.shared)
-  const { command, args } = frrReloader(site.shared, site.frrDirectory)
+  const files = getReloaderFiles(site.shared)
+  const { command, args } = defineFrrReloader(site.shared, site.frrDirectory)
   const reloader = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] })
   const log = memoryLog()
   let output = ""
@@ -29,14 +29,14 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
     output += data.toString()
   })
   await until("the reloader is there", () => existsSync(files.lock), 60_000)
-  const host = frrFilesHost({
+  const host = createFrrFilesHost({
     files,
     hostname: "node-a",
     logLevel: "informational",
     debounceMs: 100,
     query: (query) => queryFrr(site.frrDirectory, "bgpd", query),
     log,
-    time: realTime,
+    time: systemClock,
   })
   return {
     host,

@@ -8,7 +8,7 @@ import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipCommand, GossipCounters, Members } from "../../../cluster/messages.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { startSystem } from "../../../supervision/system.ts"
 
 const config = JSON.parse(process.argv[2] ?? "") as GossipConfig
@@ -76,5 +76,5 @@ const owner: Actor<null, State, Message> = {
   },
 }
 
-const system = startSystem({ name: "node", environment: realEnvironment(), log })
+const system = startSystem({ name: "node", environment: createRealEnvironment(), log })
 system.spawn({ id: "owner", actor: owner, config: null })

@@ -1,9 +1,9 @@
 // Sends ARP requests for an address at an interval, and prints a line whenever the replying MAC changes: `node arp-prober.ts
 // INTERFACE ADDRESS EVERY_MS`, in the client's network namespace. Times are CLOCK_MONOTONIC, which all processes of a machine
 // share.
-import { packetPort } from "../../../io/packet-port.ts"
+import { createPacketPort } from "../../../io/packet-port.ts"
 import { createRawLoop } from "../../../io/raw-loop.ts"
-import { arpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 
@@ -11,7 +11,7 @@ const [name, address = "", every = "10"] = process.argv.slice(2)
 const target = parseIp(address)
 if (target === undefined) throw new Error(`no address: ${address}`)
 const loop = createRawLoop()
-const port = packetPort(loop)
+const port = createPacketPort(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined
 if (link === undefined) throw new Error(`no interface: ${name}`)
@@ -35,7 +35,7 @@ const opened = port.open(
 )
 if (!opened.ok) throw new Error(opened.error.message)
 const socket = opened.value
-const frame = arpRequestFrame({ mac: link.mac, senderIp: parseIp("192.0.2.100"), target, to: undefined })
+const frame = buildArpRequestFrame({ mac: link.mac, senderIp: parseIp("192.0.2.100"), target, to: undefined })
 const sendRequest = () => {
   loop.timers.after(Number(every), sendRequest)
   socket.send(frame)

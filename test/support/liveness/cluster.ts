@@ -7,8 +7,8 @@ import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../../../
 import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
 import { nodeMetaVersion } from "../../../cluster/node-meta.ts"
-import { arpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
-import { gratuitousFrames } from "../../../protocols/arp/gratuitous.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -16,7 +16,7 @@ import type { NodeFacts } from "../../../config/facts.ts"
 import type { Actor, Log, ThreadEntry } from "../../../supervision/actor.ts"
 import { simulate, type SimulatedInterface } from "../../../supervision/simulator/environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { refTo, startSystem, type System } from "../../../supervision/system.ts"
+import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { ip, node } from "../announcer/facts.ts"
 import { plain, pods, put } from "../speaker/harness.ts"
@@ -171,7 +171,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const pending = systems
       .get(host)
       ?.ask<SpeakerMessage, SpeakerStatus>(
-        refTo<SpeakerMessage>("/speaker"),
+        createActorRef<SpeakerMessage>("/speaker"),
         (replyTo) => ({ kind: "status", query: { continue: from }, replyTo }),
         1000,
       )
@@ -182,10 +182,10 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     return rest && { ...rest, services: [...answer.value.services, ...rest.services] }
   }
   const drain = (host: string, drained: boolean): void =>
-    systems.get(host)?.send(refTo<SpeakerMessage>("/speaker"), { kind: "drain", drained })
+    systems.get(host)?.send(createActorRef<SpeakerMessage>("/speaker"), { kind: "drain", drained })
   const drainStatus = async (host: string): Promise<DrainStatus> => {
     const make = (replyTo: ActorRef<DrainStatus>): SpeakerMessage => ({ kind: "drain-status", replyTo })
-    const pending = systems.get(host)?.ask(refTo<SpeakerMessage>("/speaker"), make, 1000)
+    const pending = systems.get(host)?.ask(createActorRef<SpeakerMessage>("/speaker"), make, 1000)
     const answer = pending && (await sim.settle(pending, { withinMs: 2000 }))
     if (answer?.ok !== true) throw new Error(`${host} reports no drain status`)
     return answer.value
@@ -194,7 +194,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const pending = systems
       .get(host)
       ?.ask<SpeakerMessage, SpeakerMetrics>(
-        refTo<SpeakerMessage>("/speaker"),
+        createActorRef<SpeakerMessage>("/speaker"),
         (replyTo) => ({ kind: "metrics", replyTo }),
         1000,
       )
@@ -206,7 +206,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const system = systems.get(host)
     if (system === undefined) throw new Error(`${host} does not run`)
     await system.ask<SpeakerMessage, { readonly kind: "shut-down" }>(
-      refTo<SpeakerMessage>("/speaker"),
+      createActorRef<SpeakerMessage>("/speaker"),
       (replyTo) => ({ kind: "shutdown", replyTo }),
       3000,
     )
@@ -257,7 +257,7 @@ const idle: Actor<unknown, unknown, { readonly kind: string }> = {
   kind: "idle",
   start: () => undefined,
   receive(state, message, context) {
-    if ("replyTo" in message) context.send(message.replyTo as ReturnType<typeof refTo>, { kind: "shut-down" })
+    if ("replyTo" in message) context.send(message.replyTo as ReturnType<typeof createActorRef>, { kind: "shut-down" })
     return state
   },
 }
@@ -309,13 +309,13 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
     async resolve(address: Ip, sim: { runFor(ms: number): Promise<void> }): Promise<readonly string[]> {
       answers = []
       requested = address
-      socket.send(arpRequestFrame({ mac: link.mac, senderIp: ip("10.0.0.100"), target: address, to: undefined }))
+      socket.send(buildArpRequestFrame({ mac: link.mac, senderIp: ip("10.0.0.100"), target: address, to: undefined }))
       await sim.runFor(10)
       return answers
     },
     /** Claims the address, like a misconfigured host. */
     claim(address: Ip) {
-      for (const frame of gratuitousFrames(link.mac, address)) socket.send(frame)
+      for (const frame of buildGratuitousArpFrames(link.mac, address)) socket.send(frame)
     },
   }
 }

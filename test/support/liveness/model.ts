@@ -1,6 +1,6 @@
-// A fast, synchronous model of one segment. Each node runs the real `Segment`. Gossip's verdicts and the election are inputs,
+// A fast, synchronous model of one segment. Each node runs the real `SegmentLiveness`. Gossip's verdicts and the election are inputs,
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
-import { Segment } from "../../../cluster/liveness/segment.ts"
+import { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
 import type {
   AnswerOverrides,
   LivenessEvent,
@@ -113,7 +113,11 @@ export class Model {
     this.after(delayMs === undefined ? 1 : delayMs[0] + random() * (delayMs[1] - delayMs[0]), arrive)
   }
 
-  deliver(from: ModelNode, mac: string | undefined, receive: (segment: Segment, node: ModelNode) => void): void {
+  deliver(
+    from: ModelNode,
+    mac: string | undefined,
+    receive: (segment: SegmentLiveness, node: ModelNode) => void,
+  ): void {
     for (const to of mac === undefined ? this.nodes : [this.byMac.get(mac)])
       if (to !== undefined && to !== from && to.canReceive && to.side === from.side)
         this.transmit(() => to.run(receive))
@@ -158,7 +162,7 @@ export class ModelNode implements SegmentHost {
   blocksHeartbeats = false
   /** The part of a partitioned segment. The clients are on side 0. */
   side = 0
-  segment: Segment | undefined
+  segment: SegmentLiveness | undefined
   /** Indexes of the nodes that this node's gossip calls dead. Call `elect` after a change. */
   readonly dead = new Set<number>()
   readonly #model: Model
@@ -166,7 +170,7 @@ export class ModelNode implements SegmentHost {
   #answering: AnswerOverrides = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
-  #backlog: ((segment: Segment, node: ModelNode) => void)[] | undefined
+  #backlog: ((segment: SegmentLiveness, node: ModelNode) => void)[] | undefined
   #hasChanged = false
   #timerMs = Infinity
   #receivedMs = -Infinity
@@ -197,7 +201,7 @@ export class ModelNode implements SegmentHost {
   start(): void {
     this.stop()
     const { random } = this.#model
-    this.segment = new Segment(this, {
+    this.segment = new SegmentLiveness(this, {
       session: Math.floor(random() * 2 ** 32),
       clockOffsetMs: Math.floor(random() * 5),
     })
@@ -237,7 +241,7 @@ export class ModelNode implements SegmentHost {
   }
 
   /** Runs `work` in the speaker, then applies its decisions as the interface actor does. */
-  run(work: (segment: Segment, node: ModelNode) => void): void {
+  run(work: (segment: SegmentLiveness, node: ModelNode) => void): void {
     const { segment } = this
     if (segment === undefined) return
     if (this.#backlog !== undefined) return void this.#backlog.push(work)

@@ -1,8 +1,8 @@
-import type { Segment } from "../../../cluster/liveness/segment.ts"
+import type { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
 import type { LivenessEvent, SegmentHost } from "../../../cluster/liveness/state.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 
-/** The host of a single `Segment` that has no network. It records the effects. */
+/** The host of a single `SegmentLiveness` that has no network. It records the effects. */
 export class RecordingHost implements SegmentHost {
   readonly events: LivenessEvent[] = []
   readonly announced: Ip[] = []
@@ -10,7 +10,7 @@ export class RecordingHost implements SegmentHost {
   #nowMs = 1000
 
   /** Advances the clock and runs the segment's timers. */
-  run(segment: Segment, forMs: number): void {
+  run(segment: SegmentLiveness, forMs: number): void {
     const endMs = this.#nowMs + forMs
     while (segment.dueMs <= endMs) {
       this.#nowMs = Math.max(this.#nowMs, segment.dueMs)

@@ -1,11 +1,11 @@
 // Whole speakers behind a managed switch, and a client with a neighbour cache. All frames are real ARP, NDP and heartbeats.
-import { arpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
-import { respond as respondToArp } from "../../../protocols/arp/respond.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { respondToArp } from "../../../protocols/arp/respond.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
-import { familyOf, type Ip, ipFromBytes } from "../../../protocols/ip.ts"
-import { decodeAdvertisementClaim, solicitationFrame } from "../../../protocols/ndp/claim.ts"
-import { allNodes, groupMac } from "../../../protocols/ndp/groups.ts"
-import { respond as respondToNdp } from "../../../protocols/ndp/respond.ts"
+import { getIpFamily, type Ip, ipFromBytes } from "../../../protocols/ip.ts"
+import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { allNodesMulticast, toMulticastMac } from "../../../protocols/ndp/groups.ts"
+import { respondToNdp } from "../../../protocols/ndp/respond.ts"
 import type { Environment, PacketHandlers, PacketPort } from "../../../supervision/environment.ts"
 import { type NeighbourPacket, SimulatedSwitch, type SwitchOptions } from "../../../supervision/simulator/switch.ts"
 import { ip } from "../announcer/facts.ts"
@@ -60,11 +60,11 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
       sent.push({ ...packet, host, atMs })
       const action = device.inspect(host, packet, atMs)
       if (typeof action === "string") return action === "forward"
-      const respond = familyOf(packet.ip) === "ipv4" ? respondToArp : respondToNdp
+      const respond = getIpFamily(packet.ip) === "ipv4" ? respondToArp : respondToNdp
       const reply = respond(frame, parseMac(action.replyMac) ?? link.mac, new Map([[packet.ip, "here" as const]]))
       if (reply.decision !== "reply") return true
       environment.timers.after(1, () => {
-        const receiver = handlers.get(claimFrames[familyOf(packet.ip)])
+        const receiver = handlers.get(claimFrames[getIpFamily(packet.ip)])
         receiver?.frame(reply.frame)
         receiver?.allRead?.()
       })
@@ -96,7 +96,7 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
   const [socket] = Object.values(claimFrames).map((frames) => {
     const opened = packets.open({ interfaceIndex: 2, frames }, { frame: onClaim, error: () => undefined })
     if (!opened.ok) throw new Error(opened.error.message)
-    opened.value.joinGroup(groupMac(allNodes))
+    opened.value.joinGroup(toMulticastMac(allNodesMulticast))
     return opened.value
   })
 
@@ -109,9 +109,9 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
     async resolve(target: Ip): Promise<readonly (string | undefined)[]> {
       replies = []
       socket?.send(
-        familyOf(target) === "ipv4"
-          ? arpRequestFrame({ mac, target, to: undefined, senderIp: ip("10.0.0.101") })
-          : solicitationFrame({ mac, target, to: undefined, senderIp: ip("fe80::101") }),
+        getIpFamily(target) === "ipv4"
+          ? buildArpRequestFrame({ mac, target, to: undefined, senderIp: ip("10.0.0.101") })
+          : buildSolicitationFrame({ mac, target, to: undefined, senderIp: ip("fe80::101") }),
       )
       await speakers.sim.runFor(10)
       return replies

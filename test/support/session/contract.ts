@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import type { BgpCommand, DesiredPeer, RouteGroup, RoutesReport } from "../../../actors/session/messages.ts"
-import { refTo } from "../../../supervision/system.ts"
+import { createActorRef } from "../../../supervision/system.ts"
 import { type Speaker, until as untilBy } from "./system.ts"
 
 // Tests of the backend contract in `actors/session/README.md`.
@@ -67,7 +67,11 @@ export function testBackendContract(
       t.timeout(10 * boundMs)
       const routesOf = async (peer: string) => {
         const make = (replyTo: Parameters<typeof routesRequest>[0]) => routesRequest(replyTo, peer)
-        const response = await speaker.system.ask<BgpCommand, RoutesReport>(refTo("/speaker/bgp"), make, 10_000)
+        const response = await speaker.system.ask<BgpCommand, RoutesReport>(
+          createActorRef("/speaker/bgp"),
+          make,
+          10_000,
+        )
         return response.ok ? response.value.groups : undefined
       }
       speaker.want(router(group(7, ["1:2"], "192.0.2.1/32")))

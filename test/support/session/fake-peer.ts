@@ -1,8 +1,8 @@
 import net from "node:net"
 import { takeFrames } from "../../../protocols/bgp/framing.ts"
 import { decode, encode, type Message, type ReceivedMessage } from "../../../protocols/bgp/packet.ts"
-import { type CapabilityOffer, buildOpen, plainOffer } from "../../../protocols/bgp/open.ts"
-import { routesIn } from "../../../protocols/bgp/update.ts"
+import { type CapabilityOffer, buildOpen, defaultCapabilityOffer } from "../../../protocols/bgp/open.ts"
+import { extractRoutes } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { until } from "./system.ts"
 
@@ -36,7 +36,7 @@ export interface FakeOptions {
 }
 
 export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer> {
-  const { asn = 64513, holdSeconds = 90, offer = plainOffer, address: at = "127.0.0.1" } = options
+  const { asn = 64513, holdSeconds = 90, offer = defaultCapabilityOffer, address: at = "127.0.0.1" } = options
   const connections: FakeConnection[] = []
   const usual = (message: ReceivedMessage, connection: FakeConnection): void => {
     if (message.kind !== "open") return
@@ -65,7 +65,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
         if (!message.ok) throw new Error(`the speaker sent what does not decode: ${message.error.reasons}`)
         connection.messages.push(message.value)
         if (message.value.kind === "update") {
-          const { announced, withdrawn } = routesIn(message.value)
+          const { announced, withdrawn } = extractRoutes(message.value)
           for (const { text } of withdrawn) connection.routes.delete(text)
           for (const { text } of announced) connection.routes.add(text)
         }

@@ -2,7 +2,7 @@ import { takeFrames } from "../../../protocols/bgp/framing.ts"
 import { type NegotiatedParameters, acceptOpen } from "../../../protocols/bgp/negotiation.ts"
 import { buildOpen } from "../../../protocols/bgp/open.ts"
 import { decode, encode, type Message, type ReceivedMessage } from "../../../protocols/bgp/packet.ts"
-import { routesIn } from "../../../protocols/bgp/update.ts"
+import { extractRoutes } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { Cancel, TcpConnection, TcpHandlers, Environment } from "../../../supervision/environment.ts"
 
@@ -107,10 +107,10 @@ class Session {
         return this.#greet(message)
       case "update":
         if (message.errors.length > 0) this.#protocolErrors.push(message.errors[0]?.reasons ?? "")
-        for (const { text } of routesIn(message).withdrawn) {
+        for (const { text } of extractRoutes(message).withdrawn) {
           if (!this.routes.delete(text)) this.#protocolErrors.push(`withdrawn, but never advertised: ${text}`)
         }
-        for (const { text } of routesIn(message).announced) this.routes.add(text)
+        for (const { text } of extractRoutes(message).announced) this.routes.add(text)
         return
       case "notification":
         return this.drop()

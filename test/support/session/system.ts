@@ -1,10 +1,10 @@
 import { bgpActor, type BgpConfig } from "../../../actors/session/bgp.ts"
 import type { BgpCommand, BgpReport, DesiredPeer, SessionReport } from "../../../actors/session/messages.ts"
 import type { Actor, ThreadEntry } from "../../../supervision/actor.ts"
-import { realEnvironment, type EnvironmentParts } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment, type EnvironmentParts } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import type { Environment } from "../../../supervision/environment.ts"
-import { refTo, startSystem, type System } from "../../../supervision/system.ts"
+import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
 
 export interface LogLine {
   readonly level: "debug" | "info" | "warn" | "error"
@@ -78,7 +78,7 @@ const quick: BgpConfig = { retry: { firstMs: 50, maxMs: 500 } }
 export function startSpeaker({
   config = quick,
   parts = {},
-  environment = realEnvironment(parts),
+  environment = createRealEnvironment(parts),
   thread = false,
   backend,
 }: SpeakerOptions = {}): Speaker {
@@ -98,7 +98,7 @@ export function startSpeaker({
     : { kind: "inline", actor: bgpActor as unknown as Actor<unknown, unknown, BgpCommand>, config }
   const actor = parentActor(backend ?? own, (report) => reports.push(report))
   const parent = system.spawn({ id: "speaker", actor, config: undefined })
-  const bgp = refTo<BgpCommand>("/speaker/bgp")
+  const bgp = createActorRef<BgpCommand>("/speaker/bgp")
   const session = (name: string): SessionReport | undefined => reports.at(-1)?.sessions.find((one) => one.name === name)
   return {
     system,

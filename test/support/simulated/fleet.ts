@@ -2,9 +2,9 @@ import { rankCandidates } from "../../../decisions/announcement/election.ts"
 import { distributeAddresses } from "../../../decisions/announcement/spread.ts"
 import type { HistoryFiles } from "../../../actors/history/history.ts"
 import type { NodeFacts } from "../../../config/facts.ts"
-import { arpRequestFrame } from "../../../protocols/arp/claim.ts"
-import { familyOf, type Ip } from "../../../protocols/ip.ts"
-import { solicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
+import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
+import { buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import type { PacketHandlers, PacketPort, Environment } from "../../../supervision/environment.ts"
 import { ip } from "../announcer/facts.ts"
 import { cluster } from "../liveness/cluster.ts"
@@ -80,7 +80,7 @@ export class Fleet {
       plainHosts,
       ...(policy && { policy }),
       ...(history && { history }),
-      ipv6: addresses.some((address) => familyOf(address) === "ipv6"),
+      ipv6: addresses.some((address) => getIpFamily(address) === "ipv6"),
       environmentOf: (host, environment) => this.#watched(host, environment),
     })
     for (const host of this.hosts) {
@@ -357,7 +357,7 @@ export class Fleet {
 
 function buildRequest(address: Ip): Uint8Array {
   const target = { mac: clientMac, target: address, to: undefined }
-  return familyOf(address) === "ipv4"
-    ? arpRequestFrame({ ...target, senderIp: ip("10.0.0.250") })
-    : solicitationFrame({ ...target, senderIp: ip("fe80::ffff") })
+  return getIpFamily(address) === "ipv4"
+    ? buildArpRequestFrame({ ...target, senderIp: ip("10.0.0.250") })
+    : buildSolicitationFrame({ ...target, senderIp: ip("fe80::ffff") })
 }

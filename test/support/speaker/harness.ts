@@ -8,7 +8,7 @@ import type { GossipCommand, Member, Members } from "../../../cluster/messages.t
 import type { SpeakerPodFacts } from "../../../config/facts.ts"
 import type { Actor, Log, ThreadEntry } from "../../../supervision/actor.ts"
 import { Replica, type StateUpdate } from "../../../supervision/desired-state.ts"
-import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startSystem } from "../../../supervision/system.ts"
 import type { Environment } from "../../../supervision/environment.ts"
@@ -297,7 +297,7 @@ function virtualTime(seed?: number) {
       (first, timer) => (first === undefined || timer.atMs < first.atMs ? timer : first),
       undefined,
     )
-  const environment = realEnvironment({
+  const environment = createRealEnvironment({
     clock: { monotonicMs: () => nowMs, wallMs: () => 1_700_000_000_000 + nowMs },
     timers: {
       after(delayMs, run) {

@@ -9,7 +9,7 @@ import type { BgpCommand, DesiredPeer } from "../../../actors/session/messages.t
 import { PeerTable } from "../../../actors/session/peer-table.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { Replica, type StateUpdate } from "../../../supervision/desired-state.ts"
-import { refTo } from "../../../supervision/system.ts"
+import { createActorRef } from "../../../supervision/system.ts"
 
 /** An address of a layer 2 table. The role defaults to `own`. */
 export type Layer2Entry = Omit<Layer2Address, "role"> & { readonly ip: string; readonly role?: Layer2Address["role"] }
@@ -18,7 +18,7 @@ export type Layer2Entry = Omit<Layer2Address, "role"> & { readonly ip: string; r
 export const fullTable = (entries: readonly Layer2Entry[], wire?: LivenessConfig): Layer2Table => ({
   kind: "table",
   update: {
-    owner: refTo("/test"),
+    owner: createActorRef("/test"),
     topic: "table",
     version: 1,
     header: wire === undefined ? {} : { livenessConfig: wire },

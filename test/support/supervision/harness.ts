@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Actor, Context, Log, SupervisionPolicy } from "../../../supervision/actor.ts"
 import type { TreeNode } from "../../../supervision/introspection.ts"
-import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
 import { type DeadLetter, startSystem, type System } from "../../../supervision/system.ts"
 
@@ -32,7 +32,7 @@ export function start(): Running {
   const dead: DeadLetter[] = []
   const system = startSystem({
     name: "test",
-    environment: realEnvironment(),
+    environment: createRealEnvironment(),
     log,
     deadLetter: (letter) => void dead.push(letter),
   })

@@ -1,7 +1,7 @@
 import test from "ava"
 import { applyManifest, isSameObject } from "../../../admin/manifests/apply.ts"
 import { applyServiceDefaults, inferClusterFamilies } from "../../../admin/manifests/complete-service.ts"
-import { objectSet } from "../../../admin/manifests/objects.ts"
+import { createObjectSet } from "../../../admin/manifests/objects.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
 const last = (spec: JsonObject, annotations: JsonObject = {}) => ({
@@ -35,7 +35,7 @@ test("apply sets its fields, removes those it set before, and keeps those of oth
 })
 
 const service = (spec: JsonObject, name = "a") => ({ kind: "Service", metadata: { name, namespace: "default" }, spec })
-const families = (...all: JsonObject[]) => inferClusterFamilies(objectSet(all, "metallb-system"))
+const families = (...all: JsonObject[]) => inferClusterFamilies(createObjectSet(all, "metallb-system"))
 
 test("the cluster's IP families are derived from ServiceCIDRs, nodes or Services", (t) => {
   const own = (...clusterIPs: string[]) => service({ clusterIPs }, "kubernetes")

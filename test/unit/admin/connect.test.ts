@@ -4,8 +4,8 @@ import test, { type ExecutionContext } from "ava"
 import { UserError } from "../../../common/user-error.ts"
 import { type ClusterOptions, selectCluster } from "../../../admin/connect/cluster.ts"
 import { withDaemons } from "../../../admin/connect/daemons.ts"
-import { lock, unlock } from "../../../lab/lock.ts"
-import { layout } from "../../../lab/layout.ts"
+import { lockLab, unlockLab } from "../../../lab/lock.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { drainCommand } from "../../../cli/commands/drain.ts"
 
@@ -15,9 +15,9 @@ delete process.env["KUBECONFIG"]
 
 /** Fakes a lab as other programs see it: its directory, and a process with its name. */
 async function fakeLab(t: ExecutionContext, name: string): Promise<string> {
-  const lab = layout(name, 2)
-  await lock(lab)
-  t.teardown(() => unlock(lab))
+  const lab = createLabLayout(name, 2)
+  await lockLab(lab)
+  t.teardown(() => unlockLab(lab))
   for (const file of ["controller.debug.sock", "node-1.debug.sock", "node-2.debug.sock", "kubeconfig", "api.sock"])
     fs.writeFileSync(`${lab.directory}/${file}`, "")
   return lab.directory

@@ -1,5 +1,5 @@
 import test from "ava"
-import { loadBalancerClassIn } from "../../../admin/manifests/load-balancer-class.ts"
+import { findLoadBalancerClass } from "../../../admin/manifests/load-balancer-class.ts"
 
 const pod = (namespace: string, container: string, ...args: readonly string[]) => ({
   kind: "Pod",
@@ -13,7 +13,7 @@ test("the class is that of the controller in Troupe's own namespace", (t) => {
     pod("metallb-system", "speaker", "--lb-class=example.com/speaker"),
     pod("metallb-system", "controller"),
   ]
-  t.is(loadBalancerClassIn(others, "metallb-system"), "")
+  t.is(findLoadBalancerClass(others, "metallb-system"), "")
   const controller = pod("metallb-system", "controller", "--lb-class=example.com/troupe")
-  t.is(loadBalancerClassIn([...others, controller], "metallb-system"), "example.com/troupe")
+  t.is(findLoadBalancerClass([...others, controller], "metallb-system"), "example.com/troupe")
 })

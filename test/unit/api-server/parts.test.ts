@@ -1,6 +1,6 @@
 import test from "ava"
-import { humanDuration } from "../../../api-server/duration.ts"
-import { jsonPath } from "../../../api-server/jsonpath.ts"
+import { formatHumanDuration } from "../../../api-server/duration.ts"
+import { evaluateJsonPath } from "../../../api-server/jsonpath.ts"
 import { decodeProtobuf } from "../../../api-server/protobuf.ts"
 import { ApiError } from "../../../api-server/status.ts"
 import { configMap, configMaps, server } from "./client.ts"
@@ -29,7 +29,7 @@ const ages: readonly (readonly [ms: number, text: string])[] = [
   [-500, "0s"],
   [-5 * second, "<invalid>"],
 ]
-for (const [ms, text] of ages) test(`an age of ${ms} ms is ${text}`, (t) => t.is(humanDuration(ms), text))
+for (const [ms, text] of ages) test(`an age of ${ms} ms is ${text}`, (t) => t.is(formatHumanDuration(ms), text))
 
 const object = {
   spec: {
@@ -58,7 +58,7 @@ const paths: readonly (readonly [path: string, found: unknown[]])[] = [
   ["..a", []],
   [".spec.a[?(@.v > 1)]", []],
 ]
-for (const [path, found] of paths) test(`JSONPath ${path}`, (t) => t.deepEqual(jsonPath(path, object), found))
+for (const [path, found] of paths) test(`JSONPath ${path}`, (t) => t.deepEqual(evaluateJsonPath(path, object), found))
 
 /** A length-delimited field shorter than 128 bytes. */
 const field = (number: number, ...content: readonly (string | Buffer)[]): Buffer => {

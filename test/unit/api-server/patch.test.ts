@@ -1,8 +1,8 @@
 import test from "ava"
-import { jsonPatch } from "../../../api-server/patch/json.ts"
-import { mergePatch } from "../../../api-server/patch/merge.ts"
-import { strategicMergePatch } from "../../../api-server/patch/strategic.ts"
-import { service as serviceSchema } from "../../../api-server/kinds/schemas.ts"
+import { applyJsonPatch } from "../../../api-server/patch/json.ts"
+import { applyMergePatch } from "../../../api-server/patch/merge.ts"
+import { applyStrategicMergePatch } from "../../../api-server/patch/strategic.ts"
+import { serviceSchema } from "../../../api-server/kinds/schemas.ts"
 
 // RFC 7386, appendix A.
 const merges: readonly (readonly [target: unknown, patch: unknown, result: unknown])[] = [
@@ -26,7 +26,7 @@ const merges: readonly (readonly [target: unknown, patch: unknown, result: unkno
 ]
 for (const [target, patch, result] of merges) {
   test(`merge ${JSON.stringify(target)} with ${JSON.stringify(patch)}`, (t) => {
-    t.deepEqual(mergePatch(target, patch), result)
+    t.deepEqual(applyMergePatch(target, patch), result)
   })
 }
 
@@ -79,7 +79,7 @@ const operations: readonly (readonly [name: string, target: unknown, patch: unkn
 for (const [name, target, patch, result] of operations) {
   test(`JSON patch: ${name}`, (t) => {
     const before = structuredClone(target)
-    t.deepEqual(jsonPatch(target, patch), result)
+    t.deepEqual(applyJsonPatch(target, patch), result)
     t.deepEqual(target, before, "the target is not changed")
   })
 }
@@ -93,7 +93,7 @@ for (const [name, patch] of [
   ["a path without a slash", { op: "add", path: "a", value: 0 }],
 ] as const) {
   test(`JSON patch rejects ${name}`, (t) => {
-    t.throws(() => jsonPatch({ a: 1, l: [1] }, [patch]), { message: /rejected our request/ })
+    t.throws(() => applyJsonPatch({ a: 1, l: [1] }, [patch]), { message: /rejected our request/ })
   })
 }
 
@@ -107,7 +107,7 @@ const strategic: readonly (readonly [name: string, target: unknown, patch: unkno
 ]
 for (const [name, ports, patch, result] of strategic) {
   test(`strategic merge: ${name}`, (t) => {
-    t.deepEqual(strategicMergePatch(serviceSchema, { spec: { ports } }, { spec: { ports: patch } }), {
+    t.deepEqual(applyStrategicMergePatch(serviceSchema, { spec: { ports } }, { spec: { ports: patch } }), {
       spec: { ports: result },
     })
   })
@@ -115,14 +115,14 @@ for (const [name, ports, patch, result] of strategic) {
 
 test("strategic merge: the order of elements can be set", (t) => {
   const patch = { spec: { "$setElementOrder/ports": [{ port: 443 }, { port: 80 }] } }
-  t.deepEqual(strategicMergePatch(serviceSchema, { spec: { ports: [http, https] } }, patch), {
+  t.deepEqual(applyStrategicMergePatch(serviceSchema, { spec: { ports: [http, https] } }, patch), {
     spec: { ports: [https, http] },
   })
 })
 
 test("strategic merge: fields are removed, retained and replaced by directive", (t) => {
   const target = { spec: { type: "ClusterIP", selector: { a: "1", b: "2" }, clusterIP: "10.0.0.1" } }
-  const patched = (patch: object) => strategicMergePatch(serviceSchema, target, { spec: patch })
+  const patched = (patch: object) => applyStrategicMergePatch(serviceSchema, target, { spec: patch })
   t.deepEqual(patched({ clusterIP: null }), { spec: { type: "ClusterIP", selector: { a: "1", b: "2" } } })
   t.deepEqual(patched({ selector: { $patch: "replace", c: "3" } }), { spec: { ...target.spec, selector: { c: "3" } } })
   t.deepEqual(patched({ $retainKeys: ["type"], type: "NodePort" }), { spec: { type: "NodePort" } })
@@ -130,7 +130,7 @@ test("strategic merge: fields are removed, retained and replaced by directive", 
 
 test("strategic merge: string sets grow, and shrink by directive", (t) => {
   const target = { metadata: { finalizers: ["a", "b"] } }
-  const patched = (patch: object) => strategicMergePatch(serviceSchema, target, { metadata: patch })
+  const patched = (patch: object) => applyStrategicMergePatch(serviceSchema, target, { metadata: patch })
   t.deepEqual(patched({ finalizers: ["b", "c"] }), { metadata: { finalizers: ["a", "b", "c"] } })
   t.deepEqual(patched({ "$deleteFromPrimitiveList/finalizers": ["a"] }), { metadata: { finalizers: ["b"] } })
 })
@@ -138,7 +138,7 @@ test("strategic merge: string sets grow, and shrink by directive", (t) => {
 test("strategic merge: a kind without a schema still merges the common metadata lists", (t) => {
   const target = { spec: { containers: [{ name: "a", image: "1" }, { name: "b" }], args: ["x", "y"] } }
   const patch = { spec: { containers: [{ name: "a", image: "2" }], args: ["z"] } }
-  t.deepEqual(strategicMergePatch(undefined, target, patch), {
+  t.deepEqual(applyStrategicMergePatch(undefined, target, patch), {
     spec: { containers: [{ name: "a", image: "2" }, { name: "b" }], args: ["z"] },
   })
 })

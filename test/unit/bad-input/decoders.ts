@@ -1,8 +1,8 @@
-import { respond as respondToArp } from "../../../protocols/arp/respond.ts"
-import { arpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
-import { gratuitousFrames } from "../../../protocols/arp/gratuitous.ts"
+import { respondToArp } from "../../../protocols/arp/respond.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
 import { decodeFrame } from "../../../protocols/ethernet/frame.ts"
-import { isGroupMac, sameBytes } from "../../../protocols/ethernet/mac.ts"
+import { isGroupMac, areBytesEqual } from "../../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { encrypt } from "../../../protocols/memberlist/encryption.ts"
 import { lzwDecompress } from "../../../protocols/memberlist/lzw.ts"
@@ -10,9 +10,9 @@ import { encodeMessage, type PacketMessage } from "../../../protocols/memberlist
 import { decodePacket, encodePacket } from "../../../protocols/memberlist/packet.ts"
 import { encodeStream, StreamDecoder } from "../../../protocols/memberlist/stream.ts"
 import { encodeCompound, encodeCompressed } from "../../../protocols/memberlist/wrapping.ts"
-import { unsolicitedFrame } from "../../../protocols/ndp/advertisement.ts"
-import { decodeAdvertisementClaim, solicitationFrame } from "../../../protocols/ndp/claim.ts"
-import { respond as respondToNdp } from "../../../protocols/ndp/respond.ts"
+import { buildUnsolicitedFrame } from "../../../protocols/ndp/advertisement.ts"
+import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { respondToNdp } from "../../../protocols/ndp/respond.ts"
 import { decodeNodeMeta, encodeNodeMeta } from "../../../cluster/node-meta.ts"
 import { ip } from "../../support/announcer/facts.ts"
 import type { Mutator } from "./mutator.ts"
@@ -48,8 +48,8 @@ function checkReply(
   if (answers.get(target) !== "here") return `a reply for ${target}`
   const [probe, reply] = [decodeFrame(request), decodeFrame(frame)]
   if (!probe.ok || !reply.ok) return "a reply to what is no frame"
-  if (!sameBytes(reply.value.source, ours)) return "a reply in another's name"
-  if (sameBytes(senderMac, ours) || isGroupMac(senderMac)) return "a reply to ourselves, or to all"
+  if (!areBytesEqual(reply.value.source, ours)) return "a reply in another's name"
+  if (areBytesEqual(senderMac, ours) || isGroupMac(senderMac)) return "a reply to ourselves, or to all"
   return undefined
 }
 
@@ -94,28 +94,28 @@ export const targets: readonly Target[] = [
   {
     name: "ARP requests",
     good: [
-      arpRequestFrame({ ...request4, to: undefined }),
-      arpRequestFrame({ ...request4, to: ours }),
-      ...gratuitousFrames(clientMac, vip),
+      buildArpRequestFrame({ ...request4, to: undefined }),
+      buildArpRequestFrame({ ...request4, to: ours }),
+      ...buildGratuitousArpFrames(clientMac, vip),
     ],
     maxBytes: 120,
     try: (bytes) => checkReply(respondToArp(bytes, ours, answers), bytes),
   },
   {
     name: "ARP claims",
-    good: gratuitousFrames(clientMac, vip),
+    good: buildGratuitousArpFrames(clientMac, vip),
     maxBytes: 120,
     try: (bytes) => shaped(decodeArpClaim(bytes)),
   },
   {
     name: "neighbour solicitations",
-    good: [solicitationFrame({ ...request6, to: undefined }), solicitationFrame({ ...request6, to: ours })],
+    good: [buildSolicitationFrame({ ...request6, to: undefined }), buildSolicitationFrame({ ...request6, to: ours })],
     maxBytes: 160,
     try: (bytes) => checkReply(respondToNdp(bytes, ours, answers), bytes),
   },
   {
     name: "neighbour advertisements",
-    good: [unsolicitedFrame(clientMac, vip6)],
+    good: [buildUnsolicitedFrame(clientMac, vip6)],
     maxBytes: 160,
     try: (bytes) => shaped(decodeAdvertisementClaim(bytes)),
   },
@@ -167,7 +167,7 @@ export const targets: readonly Target[] = [
 ]
 
 const genuine = encodePacket(compound, { ...plain, sealing: { key, nonce } })
-const isGenuine = (bytes: Uint8Array): boolean => bytes.length === genuine.length && sameBytes(bytes, genuine)
+const isGenuine = (bytes: Uint8Array): boolean => bytes.length === genuine.length && areBytesEqual(bytes, genuine)
 
 function shaped(result: { readonly ok: boolean; readonly error?: unknown }): string | undefined {
   return result.ok || result.error !== undefined ? undefined : "neither a value nor a reason"

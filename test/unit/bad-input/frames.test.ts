@@ -1,7 +1,7 @@
 // Sends malformed frames to whole speakers. No actor may crash, no wrong reply may be sent, no address may move, and the
 // errors must be counted.
 import test from "ava"
-import { arpRequestFrame } from "../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { ip } from "../../support/announcer/facts.ts"
 import { cluster, web } from "../../support/liveness/cluster.ts"
@@ -53,8 +53,8 @@ test("a reflected own frame and a frame with a spoofed source get no reply", asy
   // The client was plugged in first, then alpha, bravo, charlie.
   const ours = Uint8Array.of(2, 0, 0, 0, 0, 4)
   for (let i = 0; i < 20; i++) {
-    mallory.send(arpRequestFrame({ mac: ours, senderIp: web, target: web, to: undefined }))
-    mallory.send(arpRequestFrame({ mac: new Uint8Array(6).fill(0xff), senderIp: web, target: web, to: undefined }))
+    mallory.send(buildArpRequestFrame({ mac: ours, senderIp: web, target: web, to: undefined }))
+    mallory.send(buildArpRequestFrame({ mac: new Uint8Array(6).fill(0xff), senderIp: web, target: web, to: undefined }))
     await it.sim.runFor(50)
   }
   await it.sim.runFor(3000)

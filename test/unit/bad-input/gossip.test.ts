@@ -7,7 +7,7 @@ import { encodeMessage } from "../../../protocols/memberlist/message.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { simulate } from "../../../supervision/simulator/environment.ts"
-import { refTo, startSystem } from "../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../supervision/system.ts"
 import { targets } from "./decoders.ts"
 import { Mutator } from "./mutator.ts"
 
@@ -42,7 +42,7 @@ function setUp(seed: number) {
     const subscriber = system.spawn({ id: "listener", actor: listener, config: null })
     const config = { name: host, bindAddress: address, bindPort: 7946, profile: "lan" as const, ...over }
     system.spawn({ id: "gossip", actor: gossipActor, config })
-    const gossip: ActorRef<GossipCommand> = refTo("/gossip")
+    const gossip: ActorRef<GossipCommand> = createActorRef("/gossip")
     system.send(gossip, { kind: "subscribe", subscriber })
     system.send(gossip, { kind: "peers", addresses: peers })
     return {

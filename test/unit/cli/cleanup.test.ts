@@ -1,7 +1,7 @@
 // Tests the removal of Troupe's leftovers after a return to MetalLB.
 import test from "ava"
 import { execFile } from "node:child_process"
-import { isObject, listOf, objectAt } from "../../../kubernetes/client/json.ts"
+import { isObject, asArray, getObjectAt } from "../../../kubernetes/client/json.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { embeddedCluster, ours } from "../../support/kubernetes/client/embedded-cluster.ts"
 import fs from "node:fs"
@@ -87,10 +87,10 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   t.deepEqual(removed, { code: 0, out: all.map((one) => `removed: ${one}\n`).join(""), error: "" })
   t.deepEqual(await cleanup(), { code: 0, out: "nothing of Troupe is left in this cluster\n", error: "" })
 
-  const status = objectAt(server.objects.get("v1", "Service", "web", "default"), "status")
-  t.like(objectAt(status, "loadBalancer"), { ingress: [{ ip: "192.0.2.1" }] })
+  const status = getObjectAt(server.objects.get("v1", "Service", "web", "default"), "status")
+  t.like(getObjectAt(status, "loadBalancer"), { ingress: [{ ip: "192.0.2.1" }] })
   t.deepEqual(
-    listOf(status["conditions"])
+    asArray(status["conditions"])
       .filter(isObject)
       .map(({ type }) => type),
     ["example.org/Ready"],

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { DrainedService, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
-import { drainHandler } from "../../../daemon/drain.ts"
+import { createDrainHandler } from "../../../daemon/drain.ts"
 import { describeDrain } from "../../../admin/status/drain.ts"
 
 const service = (over: Partial<DrainedService> = {}): DrainedService => ({
@@ -23,7 +23,7 @@ const { to: _, ...lonely } = service({ isOnlyCandidate: true })
 
 function speaker(status: DrainStatus | undefined) {
   const drained: boolean[] = []
-  const handler = drainHandler({ status: async () => status, drain: (on) => void drained.push(on) })
+  const handler = createDrainHandler({ status: async () => status, drain: (on) => void drained.push(on) })
   const request = (method: string, query = "", path = "/debug/drain") =>
     handler({ method, path, query: new URLSearchParams(query), local: true, header: () => "", body: "" })
   return { request, drained }

@@ -7,15 +7,15 @@ import path from "node:path"
 import ava from "ava"
 import { parse } from "yaml"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
-import { completions } from "../../../cli/complete.ts"
-import { troupeProgram } from "../../../cli/program.ts"
+import { listCompletions } from "../../../cli/complete.ts"
+import { createTroupeProgram } from "../../../cli/program.ts"
 import { conversions } from "../../../kubernetes/resources/convert.ts"
-import { definitions } from "../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { productionObjects } from "../../support/dashboard/production.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
 const test = ava.serial
-const server = await startEmbeddedApi({ listen: [{}], definitions, conversions })
+const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
 for (const object of productionObjects()) server.objects.put(object)
 ava.after.always(() => server.close())
 
@@ -96,7 +96,7 @@ test("a usage error points to the help of its command, and two targets are rejec
 })
 
 test("completion offers the names in the cluster", async (t) => {
-  const program = troupeProgram(() => undefined)
+  const program = createTroupeProgram(() => undefined)
   for (const [line, expected] of [
     [`diagnose -n payments svc/${kafka}`, [`svc/${kafka}`]],
     [`explain service search/${kafka}`, [`search/${kafka}`]],
@@ -106,5 +106,5 @@ test("completion offers the names in the cluster", async (t) => {
     ["get pools o", ["office"]],
     ["status --context ", ["here"]],
   ] as const)
-    t.deepEqual(await completions(program, line.split(" ")), expected, line)
+    t.deepEqual(await listCompletions(program, line.split(" ")), expected, line)
 })

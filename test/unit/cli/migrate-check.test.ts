@@ -4,9 +4,9 @@ import path from "node:path"
 import test from "ava"
 import { describeMigration } from "../../../cli/commands/migrate-check.ts"
 import { checkMigration } from "../../../cli/migrate/check.ts"
-import { type JsonObject, objectAt } from "../../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
-import { definitions } from "../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { frrConfiguration, frrDefinition, installedMetalLB } from "../../support/cli/installed-metallb.ts"
 import {
@@ -305,7 +305,7 @@ test("scrape annotations are compared with the new metrics endpoint", (t) => {
   const podAnnotations = { "prometheus.io/scrape": "true", "prometheus.io/port": "7472" }
   const scrapeFinding = (values: JsonObject) => {
     const objects = installedMetalLB({ version: "v0.14.9", values })
-    Object.assign(objectAt(objects[0], "spec", "template", "metadata"), { annotations: podAnnotations })
+    Object.assign(getObjectAt(objects[0], "spec", "template", "metadata"), { annotations: podAnnotations })
     return check(...objects).findings.find(({ subject }) => subject === "speaker scrape annotations")
   }
   t.is(
@@ -339,7 +339,7 @@ test("without MetalLB, the check explains how to install", (t) => {
 })
 
 test("the check reads a real API server, sets the exit code, and writes nothing", async (t) => {
-  const server = await startEmbeddedApi({ listen: [{}], definitions })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions })
   t.teardown(() => server.close())
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: installNamespace } })
   for (const object of installedMetalLB({ values: { configInline: { peers: [] } } }))

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { parse } from "yaml"
-import { resourcesYaml } from "../../../cli/commands/migrate.ts"
+import { formatResourcesYaml } from "../../../cli/commands/migrate.ts"
 import { migrateConfigMap } from "../../../cli/migrate/configmap.ts"
 import { checkManifests } from "../../../admin/manifests/check.ts"
 import { parseManifests } from "../../../admin/manifests/parse.ts"
@@ -18,7 +18,7 @@ ${config.replace(/^(?=.)/gm, "    ")}`
 function migrated(config: string, namespace?: string) {
   const result = migrateConfigMap(configMap(config, namespace), false)
   if (!result.ok) throw new Error(result.error)
-  return { yaml: resourcesYaml(result.value.resources), changes: result.value.changes }
+  return { yaml: formatResourcesYaml(result.value.resources), changes: result.value.changes }
 }
 const errorOf = (text: string, onlyData = true): string => {
   const result = migrateConfigMap(text, onlyData)

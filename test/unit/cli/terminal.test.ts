@@ -3,8 +3,8 @@ import { once } from "node:events"
 import fs from "node:fs"
 import test from "ava"
 import type { TroupeCommand } from "../../../cli/command.ts"
-import { completions } from "../../../cli/complete.ts"
-import { troupeProgram } from "../../../cli/program.ts"
+import { listCompletions } from "../../../cli/complete.ts"
+import { createTroupeProgram } from "../../../cli/program.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -83,7 +83,7 @@ const all = (command: TroupeCommand): readonly TroupeCommand[] => [
   command,
   ...command.commands.flatMap((one) => all(one as TroupeCommand)),
 ]
-const program = troupeProgram(() => undefined)
+const program = createTroupeProgram(() => undefined)
 
 test("every help text fits 80 columns, and every command lists its exit codes", (t) => {
   for (const command of all(program)) {
@@ -113,7 +113,7 @@ test("a flag means the same in every command", (t) => {
 })
 
 test("completion offers commands, flags and choices", async (t) => {
-  const offered = async (line: string) => (await completions(program, line.split(" "))).join(" ")
+  const offered = async (line: string) => (await listCompletions(program, line.split(" "))).join(" ")
   t.is(await offered("st"), "status")
   t.is(await offered("status "), "layer2 bgp")
   t.is(await offered("status -o "), "text wide json yaml")

@@ -1,5 +1,5 @@
 import test from "ava"
-import { compile } from "../../../config/compile.ts"
+import { compileConfiguration } from "../../../config/compile.ts"
 import type { BGPPeerSpec, ConfigurationFacts, SecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
@@ -14,13 +14,13 @@ const advertisement = (name: string, annotations: Record<string, string>, spec =
   annotations,
 })
 const texts = (...bgpAdvertisements: ConfigurationFacts["bgpAdvertisements"]): string[] => {
-  const result = compile({ ...around, bgpAdvertisements })
+  const result = compileConfiguration({ ...around, bgpAdvertisements })
   return result.ok ? [] : result.error.map(({ object, field, text }) => `${object.name} ${field}: ${text}`)
 }
 
 test("a BGPAdvertisement gets MED and prepend from annotations", (t) => {
   const annotations = { "troupe.dev/med": "4294967295", "troupe.dev/as-path-prepend": "32" }
-  const result = compile({ ...around, bgpAdvertisements: [advertisement("a", annotations)] })
+  const result = compileConfiguration({ ...around, bgpAdvertisements: [advertisement("a", annotations)] })
   const [read] = (result.ok && result.value.pools.get("p")?.bgpAdvertisements) || []
   t.like(read, { med: 4_294_967_295, prepend: 32 })
 })
@@ -62,7 +62,7 @@ const readPeer = (
   passwordSecrets: readonly SecretFacts[] | undefined = [secret("k", "geheim")],
 ) => {
   const peers = [{ ...peerNamed("p", { ...peerSpec, ...spec }), annotations }]
-  return compile({ ...nothing, peers, ...(passwordSecrets !== undefined && { passwordSecrets }) })
+  return compileConfiguration({ ...nothing, peers, ...(passwordSecrets !== undefined && { passwordSecrets }) })
 }
 
 for (const [annotations, want] of [
@@ -207,6 +207,6 @@ test("a peer does not connect if the Secret with its key was not read", (t) => {
       annotations: { "troupe.dev/tcp-ao-secret": "k", "troupe.dev/tcp-ao-key-id": "1" },
     },
   ]
-  const result = compile({ ...nothing, peers })
+  const result = compileConfiguration({ ...nothing, peers })
   t.true(result.ok && result.value.peers[0]?.passwordUnread)
 })

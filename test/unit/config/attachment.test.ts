@@ -1,5 +1,5 @@
 import test from "ava"
-import { compile } from "../../../config/compile.ts"
+import { compileConfiguration } from "../../../config/compile.ts"
 import type { BGPAdvertisementSpec, ConfigurationFacts, L2AdvertisementSpec } from "../../../config/facts.ts"
 import { bgpNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
@@ -12,7 +12,7 @@ const v6 = poolNamed("v6", { addresses: ["fc00::/120"] }, { kind: "six" })
 const mixed = poolNamed("mixed", { addresses: ["10.0.1.0/24", "fc00:1::/120"] }, { kind: "both" })
 
 function result(facts: Partial<ConfigurationFacts>) {
-  const compiled = compile({ ...nothing, nodes, ...facts })
+  const compiled = compileConfiguration({ ...nothing, nodes, ...facts })
   return compiled.ok ? { pools: compiled.value.pools, faults: [] } : { faults: compiled.error.map(({ text }) => text) }
 }
 

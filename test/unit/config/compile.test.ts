@@ -1,15 +1,15 @@
 import test from "ava"
-import { compile, type CompileOptions } from "../../../config/compile.ts"
+import { compileConfiguration, type CompileOptions } from "../../../config/compile.ts"
 import type { ConfigurationFacts } from "../../../config/facts.ts"
 import type { Snapshot } from "../../../config/snapshot.ts"
 import { bgpNamed, communityNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 const errorsOf = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}): string[] => {
-  const result = compile({ ...nothing, ...facts }, options)
+  const result = compileConfiguration({ ...nothing, ...facts }, options)
   return result.ok ? [] : result.error.map(({ text }) => text)
 }
 const compiled = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}): Snapshot => {
-  const result = compile({ ...nothing, ...facts }, options)
+  const result = compileConfiguration({ ...nothing, ...facts }, options)
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value
 }
@@ -150,7 +150,7 @@ test("a layer 2 advertisement resolves pools, nodes, interfaces and scores", (t)
 
 test("L2Advertisement errors name the field", (t) => {
   const bad = { matchExpressions: [{ key: "k", operator: "In", values: [] }] }
-  const result = compile({
+  const result = compileConfiguration({
     ...nothing,
     l2Advertisements: [
       l2Named("l", {
@@ -265,7 +265,7 @@ for (const [text, transient] of [
 ] as const)
   test(`community ${text} of a BGP advertisement: ${transient ? "transient error" : "permanent error"}`, (t) => {
     const bgpAdvertisements = [bgpNamed("b", { communities: [text] })]
-    const result = compile({ ...nothing, nodes, pools, bgpAdvertisements })
+    const result = compileConfiguration({ ...nothing, nodes, pools, bgpAdvertisements })
     t.deepEqual(result.ok ? [] : result.error.map((error) => error.transient), [transient])
     const communities = [communityNamed("c", { communities: [{ name: text, value: "1:1" }] })]
     t.deepEqual(errorsOf({ nodes, pools, communities, bgpAdvertisements }), [], "an alias may have any name")

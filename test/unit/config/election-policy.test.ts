@@ -1,6 +1,6 @@
 // The annotation troupe.dev/election-policy of an L2Advertisement.
 import test from "ava"
-import { compile } from "../../../config/compile.ts"
+import { compileConfiguration } from "../../../config/compile.ts"
 import { l2Named, nothing, poolNamed } from "../../support/configuration.ts"
 
 const policy = (text: string | undefined, name = "lan") => ({
@@ -8,7 +8,7 @@ const policy = (text: string | undefined, name = "lan") => ({
   ...(text === undefined ? {} : { annotations: { "troupe.dev/election-policy": text } }),
 })
 const compiled = (...texts: readonly (string | undefined)[]) =>
-  compile({
+  compileConfiguration({
     ...nothing,
     pools: [poolNamed("first", { addresses: ["192.0.2.0/24"] })],
     l2Advertisements: texts.map((text, i) => policy(text, `lan-${i}`)),

@@ -1,12 +1,12 @@
 import test from "ava"
-import { compile, type CompileOptions } from "../../../config/compile.ts"
+import { compileConfiguration, type CompileOptions } from "../../../config/compile.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts } from "../../../config/facts.ts"
 import type { BgpMode } from "../../../config/modes.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, communityNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 const errorsOf = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}) => {
-  const result = compile({ ...nothing, ...facts }, options)
+  const result = compileConfiguration({ ...nothing, ...facts }, options)
   return result.ok ? [] : result.error
 }
 const texts = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}): string[] =>

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { compile } from "../../../config/compile.ts"
+import { compileConfiguration } from "../../../config/compile.ts"
 import type { ConfigurationFacts } from "../../../config/facts.ts"
 import { bgpModes } from "../../../config/modes.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -113,7 +113,7 @@ test("compile never throws, and every error names an object", (t) => {
     fc.constantFrom(undefined, "x"),
     (found, mode, nodeName) => {
       const facts = { ...nothing, ...(found as unknown as ConfigurationFacts), nodes: [node("x", { a: "b" })] }
-      const result = compile(facts, omitUndefined({ mode, nodeName }))
+      const result = compileConfiguration(facts, omitUndefined({ mode, nodeName }))
       return result.ok || result.error.every(({ object, text }) => object.kind.length * text.length > 0)
     },
   )
@@ -122,7 +122,10 @@ test("compile never throws, and every error names an object", (t) => {
 
 test("a wrong type is an error with its path, and null means absent", (t) => {
   const pool = (spec: unknown) =>
-    compile({ ...nothing, pools: [{ name: "p", labels: {}, spec }] as unknown as ConfigurationFacts["pools"] })
+    compileConfiguration({
+      ...nothing,
+      pools: [{ name: "p", labels: {}, spec }] as unknown as ConfigurationFacts["pools"],
+    })
   for (const [spec, field, text] of [
     [{}, "addresses", "spec.addresses is required"],
     [null, "addresses", "spec.addresses is required"],

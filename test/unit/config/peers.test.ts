@@ -1,6 +1,6 @@
 import test from "ava"
-import { keepSecret } from "../../../kubernetes/client/facts/secret.ts"
-import { compile } from "../../../config/compile.ts"
+import { createSecretReader } from "../../../kubernetes/client/facts/secret.ts"
+import { compileConfiguration } from "../../../config/compile.ts"
 import type { BGPPeerSpec, SecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import type { Peer } from "../../../config/snapshot.ts"
@@ -11,12 +11,12 @@ const plain = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, h
 
 function read(spec: Partial<BGPPeerSpec>, secrets?: readonly SecretFacts[]): Peer | undefined {
   const peers = [peerNamed("p", { ...good, ...spec })]
-  const result = compile({ ...nothing, peers, ...(secrets !== undefined && { passwordSecrets: secrets }) })
+  const result = compileConfiguration({ ...nothing, peers, ...(secrets !== undefined && { passwordSecrets: secrets }) })
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value.peers[0]
 }
 const errorOf = (spec: Partial<BGPPeerSpec>): string | undefined => {
-  const result = compile({ ...nothing, peers: [peerNamed("p", { ...good, ...spec })] })
+  const result = compileConfiguration({ ...nothing, peers: [peerNamed("p", { ...good, ...spec })] })
   return result.ok ? undefined : result.error[0]?.text
 }
 
@@ -79,7 +79,7 @@ for (const [spec, text] of [
 
 const annotated = (text: string) => {
   const peers = [{ ...peerNamed("p", good), annotations: { "troupe.dev/ttl-security-hops": text } }]
-  return compile({ ...nothing, peers })
+  return compileConfiguration({ ...nothing, peers })
 }
 test("an annotation enables TTL security", (t) => {
   for (const hops of [1, 7, 254]) {
@@ -94,7 +94,11 @@ test("an annotation enables TTL security", (t) => {
 })
 
 test("a Secret with an empty password turns TCP MD5 off", (t) => {
-  const secret = keepSecret()({ metadata: { name: "s" }, type: "kubernetes.io/basic-auth", data: { password: "" } })
+  const secret = createSecretReader()({
+    metadata: { name: "s" },
+    type: "kubernetes.io/basic-auth",
+    data: { password: "" },
+  })
   t.deepEqual(read({ passwordSecret: { name: "s" } }, [secret]), read({}))
 })
 
@@ -123,13 +127,13 @@ test("a BFD profile is attached to its peers, and a missing one gives MetalLB's 
     peerNamed("b", { ...good, peerAddress: "2001:db8::1", bfdProfile: "fast", ebgpMultiHop: true }),
     peerNamed("c", { ...good, peerAddress: "192.0.2.3", bfdProfile: "" }),
   ]
-  const result = compile({ ...nothing, peers, bfdProfiles: [fast] })
+  const result = compileConfiguration({ ...nothing, peers, bfdProfiles: [fast] })
   t.deepEqual(result.ok && result.value.peers.map(({ name, bfd, multihop }) => [name, bfd, multihop]), [
     ["a", fast.spec, undefined],
     ["b", fast.spec, true],
     ["c", undefined, undefined],
   ])
-  const missing = compile({ ...nothing, peers, bfdProfiles: [] })
+  const missing = compileConfiguration({ ...nothing, peers, bfdProfiles: [] })
   t.deepEqual(
     missing.ok ? [] : missing.error.map(({ object, field, text, transient }) => [object.name, field, text, transient]),
     ["a", "b"].map((name) => [name, "bfdProfile", `peer ${name} referencing non existing bfd profile fast`, true]),
@@ -141,7 +145,13 @@ test("echo mode is rejected for a peer that gets IPv6 routes, but not merely for
   const peers = [peerNamed("p", { ...good, peerAddress: "2001:db8::1", bfdProfile: "echo" })]
   const of = (addresses: string[]) => {
     const pools = [poolNamed("pool", { addresses })]
-    const result = compile({ ...nothing, peers, pools, bgpAdvertisements: [bgpNamed("a", {})], bfdProfiles: [echo] })
+    const result = compileConfiguration({
+      ...nothing,
+      peers,
+      pools,
+      bgpAdvertisements: [bgpNamed("a", {})],
+      bfdProfiles: [echo],
+    })
     return result.ok ? [] : result.error.map(({ text }) => text)
   }
   t.deepEqual(of(["198.51.100.0/24"]), [])

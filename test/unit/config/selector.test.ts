@@ -1,7 +1,7 @@
 import test from "ava"
 import { formatDuration, parseDurationMs } from "../../../common/duration.ts"
 import { quote } from "../../../config/go-text.ts"
-import { canonicalSelector, matchesSelector, validateSelector } from "../../../config/selector.ts"
+import { canonicalizeSelector, matchesSelector, validateSelector } from "../../../config/selector.ts"
 
 const expression = (operator: string, values?: string[]) => ({
   matchExpressions: [{ key: "k", operator, ...(values && { values }) }],
@@ -39,7 +39,7 @@ test("selector errors use Kubernetes' messages", (t) => {
 
 test("canonical text orders terms by key", (t) => {
   t.is(
-    canonicalSelector({
+    canonicalizeSelector({
       matchLabels: { z: "1" },
       matchExpressions: [
         { key: "b", operator: "In", values: ["y", "x"] },

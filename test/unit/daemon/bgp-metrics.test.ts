@@ -1,6 +1,6 @@
 import test from "ava"
 import type { SessionReport } from "../../../actors/session/messages.ts"
-import { bgpMetrics } from "../../../daemon/metrics/bgp.ts"
+import { exportBgpMetrics } from "../../../daemon/metrics/bgp.ts"
 import { scrape } from "../../../daemon/metrics/metrics.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
@@ -28,7 +28,7 @@ test("sessions with one address and port share a series, which is up only if bot
     session("from-b", "active", 0),
     session("red", "established", 2, "red"),
   ]
-  const lines = (await scrape((to) => bgpMetrics(to, sessions))).split("\n")
+  const lines = (await scrape((to) => exportBgpMetrics(to, sessions))).split("\n")
   const peer = 'peer="192.0.2.1:179"'
   for (const line of [
     `metallb_bgp_session_up{${peer},vrf="default"} 0`,

@@ -8,8 +8,8 @@ import { fileURLToPath } from "node:url"
 import test from "ava"
 import { fetchActorTree } from "../../../admin/connect/debug-client.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
-import { definitions } from "../../../kubernetes/resources/definitions.ts"
-import { kube } from "../../../lab/kube.ts"
+import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { createKubeClient } from "../../../lab/kube.ts"
 import * as objects from "../../../lab/objects.ts"
 import { until } from "../../../lab/wait.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
@@ -156,7 +156,10 @@ test.serial("METALLB_BGP_TYPE has MetalLB's values and errors", (t) => {
 })
 
 requires(linux).serial("a speaker that returns to native BGP deletes its FRRConfiguration", async (t) => {
-  const api = await startEmbeddedApi({ listen: [{}], definitions: [...definitions, ...frrK8sDefinitions] })
+  const api = await startEmbeddedApi({
+    listen: [{}],
+    definitions: [...customResourceDefinitions, ...frrK8sDefinitions],
+  })
   t.teardown(() => api.close())
   const namespace = "frr-k8s-system"
   const [apiVersion, kind] = ["frrk8s.metallb.io/v1beta1", "FRRConfiguration"]
@@ -178,7 +181,10 @@ test.serial("--help names the flags and exits 0", async (t) => {
 test.serial("the daemon waits for an API server that is down at start, and SIGTERM stops it gracefully", async (t) => {
   t.timeout(60_000)
   // A port that is free now; the API server comes up on it later.
-  const placeholder = await startEmbeddedApi({ listen: [{ host: "127.0.0.1", port: 0 }], definitions })
+  const placeholder = await startEmbeddedApi({
+    listen: [{ host: "127.0.0.1", port: 0 }],
+    definitions: customResourceDefinitions,
+  })
   const port = Number(new URL(placeholder.url).port)
   await placeholder.close()
   const socket = path.join(directory, "late.sock")
@@ -197,9 +203,9 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
   t.is(before.status, 503)
   t.like(await get({ socketPath: socket }, "/healthz"), { status: 200 }, "alive all the same")
 
-  const api = await startEmbeddedApi({ listen: [{ host: "127.0.0.1", port }], definitions })
-  const cluster = kube(api.url)
-  for (const name of ["default", objects.systemNamespace]) await cluster.apply(objects.namespace(name))
+  const api = await startEmbeddedApi({ listen: [{ host: "127.0.0.1", port }], definitions: customResourceDefinitions })
+  const cluster = createKubeClient(api.url)
+  for (const name of ["default", objects.systemNamespace]) await cluster.apply(objects.buildNamespace(name))
   await cluster.apply({
     apiVersion: "metallb.io/v1beta1",
     kind: "IPAddressPool",
@@ -209,7 +215,7 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
   await until("readiness", 45_000, async () =>
     (await get({ socketPath: socket }, "/readyz")).status === 200 ? true : undefined,
   )
-  await cluster.apply(objects.service("web"))
+  await cluster.apply(objects.buildService("web"))
   await until("an address", 10_000, async () => {
     const { body } = await get({ socketPath: socket }, "/metrics")
     return body.includes('metallb_allocator_addresses_in_use_total{pool="p"} 1') ? true : undefined
@@ -248,7 +254,7 @@ test.serial("with --exit-with-stdin it ends when standard input does", async (t)
 
 test.serial("a port that cannot be opened is logged, counted and retried, and blocks nothing else", async (t) => {
   t.timeout(90_000)
-  const api = await startEmbeddedApi({ listen: [{}], definitions })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions })
   t.teardown(() => api.close())
   const blocker = createServer().listen(0, "0.0.0.0")
   t.teardown(() => void blocker.close())

@@ -4,7 +4,7 @@ import net from "node:net"
 import tls from "node:tls"
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { serve, text } from "../../../daemon/http/serve.ts"
+import { serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { until } from "../../support/supervision/harness.ts"
 
@@ -19,7 +19,7 @@ for (const [name, options] of Object.entries({
   "HTTPS with HTTP/2": { ...secure, http2: true },
 }))
   test.serial(`${name}: of 4,000 pipelined requests three are parsed, and the connection is closed`, async (t) => {
-    const served = await serve(omitUndefined({ host, port: 0, tls: options }), [() => text("ok")])
+    const served = await serveHttp(omitUndefined({ host, port: 0, tls: options }), [() => textResponse("ok")])
     if (!served.ok) throw new Error(served.error)
     const { port, close, refused } = served.value
     t.teardown(close)
@@ -37,7 +37,7 @@ for (const [name, options] of Object.entries({
 test.serial("unread responses share a budget, and a client that reads is still served", async (t) => {
   const bytes = new Uint8Array(12 * 1024 * 1024)
   let handled = 0
-  const served = await serve({ host, port: 0 }, [() => ({ status: 200, body: String(handled++), bytes })])
+  const served = await serveHttp({ host, port: 0 }, [() => ({ status: 200, body: String(handled++), bytes })])
   if (!served.ok) throw new Error(served.error)
   const { port, close, refused } = served.value
   t.teardown(close)

@@ -1,7 +1,7 @@
 import { gunzipSync } from "node:zlib"
 import test from "ava"
 import { encodeProfile } from "../../../daemon/http/pprof-format.ts"
-import { profilingAddress, startProfiling } from "../../../daemon/http/profiling.ts"
+import { parseProfilingAddress, startProfiling } from "../../../daemon/http/profiling.ts"
 
 interface Field {
   readonly number: number
@@ -121,7 +121,7 @@ for (const [text, want] of [
   [":65536", 'pprof-bind-address: ":65536" is not host:port'],
 ] as const)
   test(`pprof-bind-address ${text}`, (t) => {
-    const at = profilingAddress(text)
+    const at = parseProfilingAddress(text)
     t.deepEqual((at.ok ? at.value : at.error) as unknown, want)
   })
 

@@ -4,8 +4,8 @@ import http from "node:http"
 import os from "node:os"
 import path from "node:path"
 import test from "ava"
-import { healthHandler } from "../../../daemon/http/health.ts"
-import { type HttpHandler, serve, text } from "../../../daemon/http/serve.ts"
+import { createHealthHandler } from "../../../daemon/http/health.ts"
+import { type HttpHandler, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { get } from "../../support/cli/get.ts"
 
 const socket = path.join(fs.mkdtempSync(path.join(os.tmpdir(), "troupe-serve-")), "debug.sock")
@@ -13,7 +13,7 @@ test.after.always(() => fs.rmSync(path.dirname(socket), { recursive: true }))
 
 test.serial("readiness gives a reason, and does not affect liveness", async (t) => {
   let reason: string | undefined = "waiting for the initial sync with the API server"
-  const served = await serve({ socket }, [healthHandler(() => reason)])
+  const served = await serveHttp({ socket }, [createHealthHandler(() => reason)])
   if (!served.ok) return t.fail(served.error)
   const at = { socketPath: socket }
   t.like(await get(at, "/healthz"), { status: 200 })
@@ -32,7 +32,7 @@ test.serial("a socket that a killed process left is taken over", async (t) => {
   const listenAndDie = 'net.createServer().listen(process.argv[1], () => process.kill(process.pid, "SIGKILL"))'
   spawnSync(process.execPath, ["-e", listenAndDie, socket])
   t.true(fs.statSync(socket).isSocket())
-  const served = await serve({ socket }, [() => text("here")])
+  const served = await serveHttp({ socket }, [() => textResponse("here")])
   if (!served.ok) return t.fail(served.error)
   t.like(await get({ socketPath: socket }, "/"), { body: "here\n" })
   await served.value.close()
@@ -43,14 +43,16 @@ test("an exception in a handler gives a 500 without details", async (t) => {
     throw new Error("secret detail")
   }
   const at = { socket: `${socket}.broken` }
-  const served = await serve(at, [broken])
+  const served = await serveHttp(at, [broken])
   if (!served.ok) return t.fail(served.error)
   t.deepEqual(await get({ socketPath: at.socket }, "/"), { status: 500, body: "internal error\n" })
   await served.value.close()
 })
 
 test("local and remote clients are distinguished", async (t) => {
-  const served = await serve({ host: "0.0.0.0", port: 0 }, [({ local }) => text(local ? "local" : "from elsewhere")])
+  const served = await serveHttp({ host: "0.0.0.0", port: 0 }, [
+    ({ local }) => textResponse(local ? "local" : "from elsewhere"),
+  ])
   if (!served.ok) return t.fail(served.error)
   const { port, close } = served.value
   t.like(await get({ host: "127.0.0.1", port }, "/"), { body: "local\n" })
@@ -66,7 +68,7 @@ test("the error for a port in use names the port", async (t) => {
   const blocker = http.createServer().listen(0, "127.0.0.1")
   await new Promise((resolve) => blocker.once("listening", resolve))
   const { port } = blocker.address() as { port: number }
-  const served = await serve({ host: "127.0.0.1", port }, [])
+  const served = await serveHttp({ host: "127.0.0.1", port }, [])
   t.deepEqual(served, { ok: false, error: `cannot listen on 127.0.0.1:${port}: the address is in use` })
   blocker.close()
 })
@@ -74,13 +76,13 @@ test("the error for a port in use names the port", async (t) => {
 test.serial("a file or a socket in use at the socket's path is kept", async (t) => {
   const file = path.join(path.dirname(socket), "notes.txt")
   fs.writeFileSync(file, "mine")
-  t.like(await serve({ socket: file }, []), { ok: false })
+  t.like(await serveHttp({ socket: file }, []), { ok: false })
   t.is(fs.readFileSync(file, "utf8"), "mine")
 
   const used = path.join(path.dirname(socket), "used.sock")
-  const first = await serve({ socket: used }, [() => text("first")])
+  const first = await serveHttp({ socket: used }, [() => textResponse("first")])
   if (!first.ok) return t.fail(first.error)
   t.teardown(() => first.value.close())
-  t.like(await serve({ socket: used }, []), { error: `cannot listen on ${used}: the address is in use` })
+  t.like(await serveHttp({ socket: used }, []), { error: `cannot listen on ${used}: the address is in use` })
   t.like(await get({ socketPath: used }, "/"), { body: "first\n" })
 })

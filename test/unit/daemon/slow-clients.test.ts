@@ -2,7 +2,7 @@
 import http from "node:http"
 import { connect, type Socket } from "node:net"
 import test, { type ExecutionContext } from "ava"
-import { type ListenAt, type HttpServer, serve, text } from "../../../daemon/http/serve.ts"
+import { type HttpListenAddress, type HttpServer, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -12,10 +12,10 @@ const host = "127.0.0.1"
 
 async function opened(
   t: ExecutionContext,
-  bodies?: Extract<ListenAt, { port: number }>["bodies"],
+  bodies?: Extract<HttpListenAddress, { port: number }>["bodies"],
 ): Promise<HttpServer> {
-  const served = await serve(omitUndefined({ host: "0.0.0.0", port: 0, bodies }), [
-    ({ body }) => text(String(body.length)),
+  const served = await serveHttp(omitUndefined({ host: "0.0.0.0", port: 0, bodies }), [
+    ({ body }) => textResponse(String(body.length)),
   ])
   if (!served.ok) throw new Error(served.error)
   t.teardown(() => served.value.close())
@@ -84,7 +84,8 @@ test("incomplete bodies share a budget: the oldest is dropped, and a fast client
 })
 
 test("a request is rejected on its headers before its body arrives", async (t) => {
-  const refuse = ({ path }: { readonly path: string }) => (path === "/there" ? undefined : text("not there", 404))
+  const refuse = ({ path }: { readonly path: string }) =>
+    path === "/there" ? undefined : textResponse("not there", 404)
   const server = await opened(t, { limitBytes: 1000, budgetBytes: 1000, refuse })
   const answered = async (head: string) => {
     const [socket] = await openIdleClients(t, server.port, 1, `POST ${head}\r\n\r\n`)

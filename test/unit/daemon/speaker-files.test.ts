@@ -2,7 +2,7 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import test from "ava"
-import { excludedInterfaces } from "../../../daemon/speaker-files.ts"
+import { readExcludedInterfaces } from "../../../daemon/speaker-files.ts"
 
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-files-"))
 test.after.always(() => fs.rmSync(directory, { recursive: true }))
@@ -15,16 +15,16 @@ const written = (name: string, content: string): string => {
 
 test("excluded interfaces: MetalLB's file becomes one unanchored expression", (t) => {
   const file = written("exclude.yaml", 'announcedInterfacesToExclude: ["^docker.*", "^cbr.*"]\n')
-  const pattern = excludedInterfaces(file) ?? ""
+  const pattern = readExcludedInterfaces(file) ?? ""
   t.true(new RegExp(pattern).test("docker0"))
   t.true(new RegExp(pattern).test("cbr1"))
   t.false(new RegExp(pattern).test("eth0"))
 })
 
 test("excluded interfaces: no file, an empty file and an empty list exclude nothing", (t) => {
-  t.is(excludedInterfaces(path.join(directory, "none.yaml")), undefined)
-  t.is(excludedInterfaces(written("empty.yaml", "")), undefined)
-  t.is(excludedInterfaces(written("list.yaml", "announcedInterfacesToExclude: []\n")), undefined)
+  t.is(readExcludedInterfaces(path.join(directory, "none.yaml")), undefined)
+  t.is(readExcludedInterfaces(written("empty.yaml", "")), undefined)
+  t.is(readExcludedInterfaces(written("list.yaml", "announcedInterfacesToExclude: []\n")), undefined)
 })
 
 for (const [name, content] of [
@@ -34,7 +34,7 @@ for (const [name, content] of [
 ] as const) {
   test(`excluded interfaces: ${name} stops the start with an error that names the file`, (t) => {
     const file = written(`${name}.yaml`, content)
-    const error = t.throws(() => excludedInterfaces(file))
+    const error = t.throws(() => readExcludedInterfaces(file))
     t.regex(error.message, /^failed to parse announcedInterfacesToExclude from configMap: /)
     t.true(error.message.includes(file))
   })

@@ -1,9 +1,9 @@
 // Each row adds evidence that keeps a node from being declared dead.
 import test from "ava"
-import { judgeNode, type NodeEvidence, type NodeReason, formatNodeReason } from "../../../decisions/dead-node.ts"
-import type { Silence } from "../../../cluster/node-watch/watch.ts"
+import { decideNodeState, type NodeEvidence, type NodeReason, formatNodeReason } from "../../../decisions/dead-node.ts"
+import type { NodeSilence } from "../../../cluster/node-watch/watch.ts"
 
-const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): Silence => ({
+const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): NodeSilence => ({
   silentForMs: new Map(Object.entries(silent)),
   answered,
 })
@@ -25,7 +25,7 @@ const evidence: NodeEvidence = {
   limits: { afterMs: 0, atOnce: 1 },
 }
 const with_ = (name: string, is: Partial<typeof fine>) => new Map([...nodes, [name, { ...fine, ...is }]])
-const reports = (...all: readonly (readonly [string, Silence])[]) => new Map(all)
+const reports = (...all: readonly (readonly [string, NodeSilence])[]) => new Map(all)
 
 type Row = readonly [string, Partial<NodeEvidence>, NodeReason["rule"] | "dead"]
 const rows: readonly Row[] = [
@@ -66,7 +66,7 @@ const rows: readonly Row[] = [
 ]
 for (const [name, change, expected] of rows) {
   test(name, (t) => {
-    const { decision, reasons } = judgeNode({ ...evidence, ...change })
+    const { decision, reasons } = decideNodeState({ ...evidence, ...change })
     t.is(decision === "dead" ? "dead" : reasons.at(-1)?.rule, expected)
     for (const reason of reasons) t.notRegex(formatNodeReason(reason), /undefined|NaN|Infinity/)
   })

@@ -1,15 +1,20 @@
 // Tests when a Service's split-brain condition is set and cleared.
 import test from "ava"
-import { splitBrain, type Claim, conditionToWrite, reachable } from "../../../decisions/service-conditions.ts"
+import {
+  splitBrainCondition,
+  type ConditionClaim,
+  decideCondition,
+  reachableCondition,
+} from "../../../decisions/service-conditions.ts"
 import type { ServiceCondition } from "../../../config/facts.ts"
 
 const byAlpha = 'split brain: gossip of node "alpha" calls "bravo" dead'
 const byBravo = 'split brain: gossip of node "bravo" calls "alpha" dead'
-const claim = (message: string, fresh = true): Claim => ({ reason: "GossipSplit", message, fresh })
+const claim = (message: string, fresh = true): ConditionClaim => ({ reason: "GossipSplit", message, fresh })
 const conditionWith = (message: string): ServiceCondition => ({ status: "True", reason: "GossipSplit", message })
 const healed: ServiceCondition = { status: "False", reason: "Healed", message: "over" }
 
-type Row = readonly [string, ServiceCondition | undefined, readonly Claim[], string | undefined]
+type Row = readonly [string, ServiceCondition | undefined, readonly ConditionClaim[], string | undefined]
 const rows: readonly Row[] = [
   ["there is no report", undefined, [], undefined],
   ["one node reports it", undefined, [claim(byAlpha)], byAlpha],
@@ -29,29 +34,29 @@ const rows: readonly Row[] = [
 ]
 for (const [name, present, claims, expected] of rows) {
   test(name, (t) => {
-    const written = conditionToWrite(splitBrain, present, claims)
+    const written = decideCondition(splitBrainCondition, present, claims)
     if (expected === "Healed") t.like(written, { status: "False", reason: "Healed" })
     else t.deepEqual(written, expected === undefined ? undefined : conditionWith(expected))
     // An unchanged condition is not written again.
-    if (written !== undefined) t.is(conditionToWrite(splitBrain, written, claims), undefined)
+    if (written !== undefined) t.is(decideCondition(splitBrainCondition, written, claims), undefined)
   })
 }
 
 test("a condition with positive polarity is False during a problem", (t) => {
   const message = "default/web does not answer at 192.0.2.10: the ARP replies of bravo are probably lost on the way"
-  const wrong = conditionToWrite(reachable, undefined, [{ reason: "NoReply", message, fresh: true }])
+  const wrong = decideCondition(reachableCondition, undefined, [{ reason: "NoReply", message, fresh: true }])
   t.deepEqual(wrong, { status: "False", reason: "NoReply", message })
-  t.like(conditionToWrite(reachable, wrong, []), { status: "True" })
+  t.like(decideCondition(reachableCondition, wrong, []), { status: "True" })
   // The node's own report is more specific, but proves nothing alone.
-  const own: Claim = { reason: "RequestsLost", message: "the ARP requests are lost", fresh: true }
-  const both: readonly Claim[] = [{ reason: "NoReply", message, fresh: true }, own]
-  t.like(conditionToWrite(reachable, wrong, both), { status: "False", reason: "RequestsLost" })
-  t.like(conditionToWrite(reachable, wrong, [own]), { status: "True" })
+  const own: ConditionClaim = { reason: "RequestsLost", message: "the ARP requests are lost", fresh: true }
+  const both: readonly ConditionClaim[] = [{ reason: "NoReply", message, fresh: true }, own]
+  t.like(decideCondition(reachableCondition, wrong, both), { status: "False", reason: "RequestsLost" })
+  t.like(decideCondition(reachableCondition, wrong, [own]), { status: "True" })
 })
 
 test("identical reports of a thousand speakers are aggregated in one pass", (t) => {
   let reads = 0
-  const report: Claim = {
+  const report: ConditionClaim = {
     get reason() {
       reads++
       return "NoSession" as const
@@ -61,7 +66,7 @@ test("identical reports of a thousand speakers are aggregated in one pass", (t) 
     fresh: true,
   }
   const reports = Array.from({ length: 1000 }, () => report)
-  t.like(conditionToWrite(reachable, undefined, reports), { status: "False" })
+  t.like(decideCondition(reachableCondition, undefined, reports), { status: "False" })
   t.true(reads < 10_000, `${reads} reads`)
-  t.is(conditionToWrite(reachable, undefined, reports.slice(1)), undefined, "one node may have a session")
+  t.is(decideCondition(reachableCondition, undefined, reports.slice(1)), undefined, "one node may have a session")
 })

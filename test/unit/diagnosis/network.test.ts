@@ -3,7 +3,7 @@ import fc from "fast-check"
 import { combineAttempts } from "../../../diagnosis/attempts.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
 import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
-import type { Cause } from "../../../diagnosis/diagnosis.ts"
+import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/judge.ts"
 import type { DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
 import type {
@@ -16,7 +16,7 @@ import type {
   ObservedReply,
   SessionAttempts,
 } from "../../../diagnosis/observations.ts"
-import { type JsonObject, objectAt } from "../../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
   endpoints,
@@ -200,7 +200,7 @@ function segment(
 }
 
 const deaf = { byBroadcast: probeResult([]), byUnicast: probeResult([]) }
-const faults: Readonly<Record<string, readonly [Cause, NetworkEvidence, string]>> = {
+const faults: Readonly<Record<string, readonly [DiagnosisCause, NetworkEvidence, string]>> = {
   "ARP replies are lost": [
     "arp-replies-lost",
     segment({ found: deaf }),
@@ -303,7 +303,7 @@ for (const [name, [cause, network, line]] of Object.entries(faults))
 test("without access to BGP sessions, the Service's condition gives the speakers' reports", (t) => {
   const message = `default/web does not answer at ${address}: the BGP session to tor (192.0.2.1)`
   const condition = { type: "troupe.dev/Reachable", status: "False", reason: "NoSession", message }
-  const reported = { ...web, status: { ...objectAt(web, "status"), conditions: [condition] } }
+  const reported = { ...web, status: { ...getObjectAt(web, "status"), conditions: [condition] } }
   const network = { kind: "skipped", reasons: "you may not forward ports" } as const
   const byBgp = verdictOf([...routed.filter((object) => object !== web), reported], network)
   t.like(byBgp, { state: "broken", cause: "bgp-session-down", line: message })
@@ -469,7 +469,7 @@ test("a Service that could not be probed is unknown", (t) => {
 })
 
 type Tries = readonly [unsigned: ConnectionAttempt, other: ConnectionAttempt, closed: ConnectionAttempt]
-const sessionFaults: Readonly<Record<string, readonly [Cause, "none" | "md5", Tries]>> = {
+const sessionFaults: Readonly<Record<string, readonly [DiagnosisCause, "none" | "md5", Tries]>> = {
   "a wrong password": ["bgp-wrong-password", "md5", [silent, accepted, refused]],
   "a password that the BGPPeer lacks": ["bgp-password-missing", "none", [silent, accepted, refused]],
   "a password that the router does not expect": ["bgp-password-unexpected", "md5", [accepted, accepted, refused]],
@@ -520,7 +520,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
   })
 
 /** The expected finding for each reason of the Reachable condition. */
-const speakerReports: readonly (readonly [string, Cause, string])[] = [
+const speakerReports: readonly (readonly [string, DiagnosisCause, string])[] = [
   ["NoReply", "arp-unanswered", `ARP requests get no reply from ${leader}`],
   ["RepliesLost", "arp-replies-lost", `the ARP replies of ${leader} are lost on the way`],
   ["RequestsLost", "arp-requests-lost", `the ARP requests to ${leader} are lost on the way`],
@@ -530,7 +530,7 @@ for (const [reason, cause, reasons] of speakerReports)
   test(`without probes, the Reachable condition counts: ${reason}`, (t) => {
     const message = `default/web does not answer at ${address}: ${reasons}`
     const status = {
-      ...objectAt(web, "status"),
+      ...getObjectAt(web, "status"),
       conditions: [{ type: "troupe.dev/Reachable", status: "False", reason, message }],
     }
     const found = verdictOf([...layer2.filter((object) => object !== web), { ...web, status }], {

@@ -1,8 +1,8 @@
 import test from "ava"
 import { type ClusterState, buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
-import { describeAll, describeDiagnosis } from "../../../admin/diagnose/text.ts"
+import { describeDiagnoses, describeDiagnosis } from "../../../admin/diagnose/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
-import type { Cause } from "../../../diagnosis/diagnosis.ts"
+import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/judge.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import {
@@ -64,7 +64,7 @@ const session = (name: string, bgpStatus: string, lastError: string) => ({
 const routed = [...machines, segment, bgp, pods, web, peer("tor")]
 const down = (lastError: string) => [...routed, ...nodes.map((name) => session(name, "Active", lastError))]
 
-const faults: Readonly<Record<string, readonly [Cause, readonly JsonObject[], string]>> = {
+const faults: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonObject[], string]>> = {
   "there is no pool": ["no-pools", [...machines, service("web")], "has no address: there is no IPAddressPool"],
   "pools that are not valid": [
     "pools-invalid",
@@ -472,7 +472,7 @@ test("an annotation cannot add lines to the output", (t) => {
 test("a cause that breaks many Services is reported once", (t) => {
   const found = verdictOf([...machines, segment, pods, web])
   const many = Array.from({ length: 40 }, (_, i) => ({ ...found, service: `a/s${i}` }))
-  t.deepEqual(describeAll(many, 80, false).split("\n").slice(0, 2), [
+  t.deepEqual(describeDiagnoses(many, 80, false).split("\n").slice(0, 2), [
     "40 Services are broken because no advertisement selects pool segment (a/s0, a/s1, a/s2 and 37 more)",
     "40 Services: 40 broken.",
   ])

@@ -1,8 +1,8 @@
 import test from "ava"
-import { type Check, summarize } from "../../../diagnosis/summary.ts"
+import { type Check, summarizeChecks } from "../../../diagnosis/summary.ts"
 
 const codeOf = (...results: readonly Check["result"][]) =>
-  summarize(results.map((result) => ({ result, message: "" }))).exitCode
+  summarizeChecks(results.map((result) => ({ result, message: "" }))).exitCode
 
 test("exit code 0 needs every applicable check passed, a failure gives 2, and anything else 1", (t) => {
   t.is(codeOf("passed", "not-applicable"), 0)
@@ -14,5 +14,5 @@ test("exit code 0 needs every applicable check passed, a failure gives 2, and an
 
 test("what cannot be tested is named, and does not change the exit code", (t) => {
   const udp: Check = { result: "unknown", message: "", untestable: "UDP port 53" }
-  t.like(summarize([{ result: "passed", message: "" }, udp]), { exitCode: 0, untestable: ["UDP port 53"] })
+  t.like(summarizeChecks([{ result: "passed", message: "" }, udp]), { exitCode: 0, untestable: ["UDP port 53"] })
 })

@@ -1,10 +1,10 @@
 import test from "ava"
 import fs from "node:fs"
-import { causes } from "../../../diagnosis/diagnosis.ts"
+import { diagnosisCauses } from "../../../diagnosis/diagnosis.ts"
 
 const page = fs.readFileSync(new URL("../../../docs/diagnose.md", import.meta.url), "utf8")
 
 test("the documented causes match the implemented ones", (t) => {
   const rows = page.split("\n").flatMap((line) => /\| `(?!cause`)([a-z0-9-]+)` \|$/.exec(line)?.[1] ?? [])
-  t.deepEqual(rows.toSorted(), causes.toSorted())
+  t.deepEqual(rows.toSorted(), diagnosisCauses.toSorted())
 })

@@ -3,8 +3,8 @@ import fc from "fast-check"
 import {
   decodeAddress,
   decodeLink,
-  deletedLink,
-  dumpRequest,
+  readDeletedLinkIndex,
+  encodeDumpRequest,
   readNetlinkError,
   splitNetlinkMessages,
 } from "../../../io/netlink.ts"
@@ -80,9 +80,9 @@ test("an attribute with an excessive length ends the list", (t) => {
 
 test("a link that leaves its bridge is not reported as deleted", (t) => {
   const body = link(1, attribute(3, text("p")))
-  t.is(deletedLink(body), 7)
+  t.is(readDeletedLinkIndex(body), 7)
   body.setUint8(0, 7)
-  t.is(deletedLink(body), undefined)
+  t.is(readDeletedLinkIndex(body), undefined)
 })
 
 test("a datagram's messages are decoded up to one with an invalid length", (t) => {
@@ -108,7 +108,7 @@ test("a datagram's messages are decoded up to one with an invalid length", (t) =
 })
 
 test("a dump request is a whole message, and an error is a negated errno", (t) => {
-  const request = dumpRequest(18)
+  const request = encodeDumpRequest(18)
   t.deepEqual([request.length, request[0], request[4], request[6], request[7]], [32, 32, 18, 1, 3])
   t.is(readNetlinkError(view([0xff, 0xff, 0xff, 0xff])), -1)
 })
@@ -119,7 +119,7 @@ test("decoding arbitrary bytes never throws", (t) => {
       for (const { body } of splitNetlinkMessages(bytes)) {
         decodeLink(body)
         decodeAddress(body)
-        deletedLink(body)
+        readDeletedLinkIndex(body)
         readNetlinkError(body)
       }
       const body = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)

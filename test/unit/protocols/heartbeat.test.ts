@@ -1,6 +1,6 @@
 import test from "ava"
 import { countFitting, decodeHeartbeats, deriveKeys, encodeHeartbeats } from "../../../protocols/heartbeat/frame.ts"
-import { type Heartbeat, maxAddresses } from "../../../protocols/heartbeat/message.ts"
+import { type Heartbeat, maxHeartbeatAddresses } from "../../../protocols/heartbeat/message.ts"
 import { ip } from "../../support/arp/frames.ts"
 
 const keysOf = (...secrets: readonly string[]) => deriveKeys(secrets.map((secret) => Buffer.from(secret)))
@@ -42,7 +42,10 @@ test("every flipped bit and every truncation of the payload is rejected", (t) =>
 
 test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) => {
   const name = "n".repeat(253)
-  const addresses = Array.from({ length: maxAddresses }, () => ({ ip: ip("2001:db8::1"), precedence: "none" as const }))
+  const addresses = Array.from({ length: maxHeartbeatAddresses }, () => ({
+    ip: ip("2001:db8::1"),
+    precedence: "none" as const,
+  }))
   const message = { ...ack, from: name, to: name, addresses, suspects: [{ name }] }
   const frame = encodeHeartbeats([message], undefined, keysOf("a", "b", "c", "old"))
   t.true(frame.length <= 14 + 1280)

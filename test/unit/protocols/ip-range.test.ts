@@ -1,12 +1,12 @@
 import test from "ava"
 import fc from "fast-check"
 import ipaddr from "ipaddr.js"
-import { boundsOf, prefixesOfRange } from "../../../protocols/ip-range.ts"
+import { getPrefixBounds, rangeToPrefixes } from "../../../protocols/ip-range.ts"
 import { type Family, type Ip, ipFromNumber, ipToBytes, ipToNumber, parseIp } from "../../../protocols/ip.ts"
-import { bitsOf, parsePrefix, prefixAround, prefixContains } from "../../../protocols/prefix.ts"
+import { getAddressBits, parsePrefix, toEnclosingPrefix, prefixContains } from "../../../protocols/prefix.ts"
 
 const ip = (family: Family): fc.Arbitrary<Ip> =>
-  fc.bigInt({ min: 0n, max: (1n << BigInt(bitsOf(family))) - 1n }).map((number) => ipFromNumber(number, family))
+  fc.bigInt({ min: 0n, max: (1n << BigInt(getAddressBits(family))) - 1n }).map((number) => ipFromNumber(number, family))
 const anyIp = fc.oneof(ip("ipv4"), ip("ipv6"))
 
 test("text, bytes and number of an address agree with ipaddr.js", (t) => {
@@ -32,7 +32,7 @@ test("prefix containment agrees with ipaddr.js", (t) => {
   fc.assert(
     fc.property(anyIp, anyIp, fc.nat(128), (a, b, n) => {
       const family: Family = a.includes(":") ? "ipv6" : "ipv4"
-      const prefix = prefixAround(a, n % (bitsOf(family) + 1))
+      const prefix = toEnclosingPrefix(a, n % (getAddressBits(family) + 1))
       t.true(prefixContains(prefix, a))
       t.deepEqual(parsePrefix(prefix.text), prefix)
       const other = ipaddr.parse(b)
@@ -50,18 +50,21 @@ test("a range converts to the minimal sorted list of blocks that covers it exact
       fc.bigInt(0n, 5000n),
       (f, a, n) => {
         const first = a + n > 0xffff_ffffn ? a - n : a
-        const blocks = prefixesOfRange(ipFromNumber(first, f), ipFromNumber(first + n, f)) ?? []
+        const blocks = rangeToPrefixes(ipFromNumber(first, f), ipFromNumber(first + n, f)) ?? []
         let next = first
         for (const block of blocks) {
-          t.is(boundsOf(block).first, next)
-          next = boundsOf(block).last + 1n
+          t.is(getPrefixBounds(block).first, next)
+          next = getPrefixBounds(block).last + 1n
         }
         t.is(next, first + n + 1n)
         for (const [i, block] of blocks.entries()) {
           const after = blocks[i + 1]
           if (after?.length !== block.length) continue
           // Two adjacent blocks of equal size that could be merged would have the same parent.
-          t.not(prefixAround(block.address, block.length - 1).text, prefixAround(after.address, after.length - 1).text)
+          t.not(
+            toEnclosingPrefix(block.address, block.length - 1).text,
+            toEnclosingPrefix(after.address, after.length - 1).text,
+          )
         }
       },
     ),
@@ -70,7 +73,7 @@ test("a range converts to the minimal sorted list of blocks that covers it exact
 
 test("a whole family is one block, and a reversed or mixed range is invalid", (t) => {
   const texts = (from: string, to: string) =>
-    prefixesOfRange(parseIp(from) as Ip, parseIp(to) as Ip)?.map(({ text }) => text)
+    rangeToPrefixes(parseIp(from) as Ip, parseIp(to) as Ip)?.map(({ text }) => text)
   t.deepEqual(texts("0.0.0.0", "255.255.255.255"), ["0.0.0.0/0"])
   t.deepEqual(texts("::", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff"), ["::/0"])
   t.is(texts("1.1.1.2", "1.1.1.1"), undefined)

@@ -1,7 +1,7 @@
 import test from "ava"
 import type { Actor, SupervisionPolicy } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { refTo } from "../../../supervision/system.ts"
+import { createActorRef } from "../../../supervision/system.ts"
 import {
   type Inside,
   nodeAt,
@@ -101,7 +101,7 @@ for (const [strategy, affected] of [
     system.spawn({ id: "parent", actor: parent, config: undefined })
     await sim.runUntil(() => events.includes("c ready"), { withinMs })
     events.length = 0
-    system.send(refTo<Inside>("/parent/b"), boom)
+    system.send(createActorRef<Inside>("/parent/b"), boom)
     await sim.runFor(500)
     const others = affected.filter((id) => id !== "b").toReversed()
     t.deepEqual(events, [
@@ -238,7 +238,7 @@ test("an actor runs one handler at a time, even across restarts", async (t) => {
     system.spawn({ id: "parent", actor: parent, config: undefined })
     for (let n = 0; n < 60; n++) {
       const id = ["a", "b", "c"][n % 3] ?? "a"
-      system.send(refTo<Inside>(`/parent/${id}`), work(id, n % 7 === 0))
+      system.send(createActorRef<Inside>(`/parent/${id}`), work(id, n % 7 === 0))
       await sim.runFor(3)
     }
     await sim.settle(system.stop(), { withinMs })
@@ -260,8 +260,9 @@ test("stopping a parent stops its grandchildren first; their queued messages are
   await sim.runUntil(() => events.includes("grandchild ready"), { withinMs })
   events.length = 0
   system.send(ref, (context) => {
-    context.stop(refTo("/top/child"))
-    for (let n = 0; n < 3; n++) context.send(refTo<Inside>("/top/child/grandchild"), () => void events.push("handled"))
+    context.stop(createActorRef("/top/child"))
+    for (let n = 0; n < 3; n++)
+      context.send(createActorRef<Inside>("/top/child/grandchild"), () => void events.push("handled"))
   })
   await sim.runFor(100)
   t.deepEqual(
@@ -324,7 +325,7 @@ test("a removed child releases its name immediately, and its successor starts af
   events.length = 0
   system.send(ref, (context) => {
     for (const name of ["second", "third"]) {
-      context.stop(refTo("/parent/child"))
+      context.stop(createActorRef("/parent/child"))
       const child = context.spawn(spec(name))
       context.send(child, () => void events.push(`to ${name}`))
     }
@@ -358,7 +359,7 @@ test("`started` is sent after each start, with a reference that survives restart
   for (let times = 1; times <= 3; times++) {
     await sim.runUntil(() => started.length === times, { withinMs })
     t.deepEqual(started.at(-1), { thread: "main", path: "/parent/child", uid: 0 })
-    system.send(refTo<Inside>("/parent/child"), boom)
+    system.send(createActorRef<Inside>("/parent/child"), boom)
   }
   await sim.settle(system.stop(), { withinMs })
 })

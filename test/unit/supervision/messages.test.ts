@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process"
 import test from "ava"
 import type { Actor, AskFailure, Context, Exit, MailboxLimits } from "../../../supervision/actor.ts"
-import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { refTo, startSystem } from "../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../supervision/system.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { type Inside, nodeAt, recordingLog, scripted, simulated, start } from "../../support/supervision/harness.ts"
 
@@ -123,7 +123,7 @@ test("messages to unknown, stopped and stale actors are dead letters; uid 0 surv
   t.not(before.uid, 0)
   system.send(before, "for the dead")
   system.send(ref, "for whoever lives")
-  system.send(refTo<TestMessage>("/nobody"), "for nobody")
+  system.send(createActorRef<TestMessage>("/nobody"), "for nobody")
   await sim.runFor(1)
   t.deepEqual(received, ["for whoever lives"])
   t.deepEqual(
@@ -228,7 +228,7 @@ test("a watch reports one exit, `gone` for a missing actor, and nothing after un
   await sim.runFor(1_000)
   t.is(exits.length, 1)
 
-  system.send(watcher, watch(refTo("/nobody")))
+  system.send(watcher, watch(createActorRef("/nobody")))
   system.send(watcher, watch({ ...target, uid: exits[0]?.uid ?? 0 }))
   await sim.runFor(1)
   t.deepEqual(
@@ -282,7 +282,7 @@ test("ask fails immediately if the target is missing or crashes, even during a s
   const kindOf = (response: { ok: true; value: string } | { ok: false; error: AskFailure }) =>
     response.ok ? response.value : response.error.kind === "exit" ? response.error.exit.reason : response.error.kind
   const startMs = sim.nowMs()
-  t.is(kindOf(await sim.settle(system.ask(refTo<Request>("/nobody"), request, 60_000), { withinMs })), "gone")
+  t.is(kindOf(await sim.settle(system.ask(createActorRef<Request>("/nobody"), request, 60_000), { withinMs })), "gone")
   const spec = answering(() => {
     throw new Error("boom")
   })
@@ -327,7 +327,7 @@ for (const [costMs, limitMs] of [
     let nowMs = 0
     let callbacks: (() => void)[] = []
     const environment: Environment = {
-      ...realEnvironment(),
+      ...createRealEnvironment(),
       clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
       immediate(run) {
         callbacks.push(run)

@@ -2,7 +2,7 @@ import test from "ava"
 import { type ActorContext, dispatch, query, type Ref, spawn, stop } from "nact"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { refTo } from "../../../supervision/system.ts"
+import { createActorRef } from "../../../supervision/system.ts"
 import { nodeAt, scripted, simulated, start, until } from "../../support/supervision/harness.ts"
 import type { WorkerMessage } from "./threads/worker.ts"
 
@@ -133,7 +133,7 @@ test("dispatch, query and stop reach an actor in another thread", async (t) => {
     start: (context) => void context.spawnThread({ id: "worker", entry: { kind: "module", url, config: {} } }),
   })
   system.spawn({ id: "parent", actor: parent, config: undefined })
-  const child = system.nactRef(refTo<WorkerMessage>("/parent/worker/child"))
+  const child = system.nactRef(createActorRef<WorkerMessage>("/parent/worker/child"))
   const get = () => query(child, (replyTo: Ref<number>): WorkerMessage => ({ kind: "get", replyTo }), 10_000)
   await until(async () => (await get().catch(() => undefined)) === 100)
   dispatch(child, { kind: "add", by: 1 })

@@ -1,12 +1,12 @@
 import test from "ava"
 import { findInterfaceAddresses } from "../../../supervision/real-tcp.ts"
-import { realEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { Endpoint, TcpConnection, TcpHandlers, TcpListener, TcpTarget } from "../../../supervision/environment.ts"
 import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { until } from "../../support/supervision/harness.ts"
 
-const { network, timers, random, packets, clock } = realEnvironment()
+const { network, timers, random, packets, clock } = createRealEnvironment()
 
 async function udp(address: string, got: string[], errors: string[] = []) {
   const opened = await network.openUdp(

@@ -3,7 +3,7 @@ import fc from "fast-check"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { TreeNode } from "../../../supervision/introspection.ts"
 import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
-import { refTo, startSystem, type System } from "../../../supervision/system.ts"
+import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
 import type { PacketSocket, TcpConnection, UdpPort, Environment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../../support/supervision/harness.ts"
 
@@ -326,7 +326,7 @@ test("after any crashes, each permanent child runs exactly once, and stop leaves
           await sim.runFor(waitMs)
           const path = paths[pick % paths.length] ?? ""
           if (how === "kill") await sim.settle(system.kill(path), { withinMs })
-          else system.send(refTo<Blow>(path), how)
+          else system.send(createActorRef<Blow>(path), how)
         }
         const expected = ["/", ...paths].sort().join()
         await sim.runUntil(

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import type { Actor, Context, Exit } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { refTo } from "../../../supervision/system.ts"
+import { createActorRef } from "../../../supervision/system.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { nodeAt, type Running, start, until } from "../../support/supervision/harness.ts"
@@ -67,8 +67,8 @@ function withThread(
   return { ...running, ...seen, run: (what) => running.system.send(ref, { run: what }) }
 }
 
-const worker = refTo<WorkerMessage>("/parent/worker")
-const parentText = refTo<string>("/parent")
+const worker = createActorRef<WorkerMessage>("/parent/worker")
+const parentText = createActorRef<string>("/parent")
 const get = (replyTo: ActorRef<number>): WorkerMessage => ({ kind: "get", replyTo })
 
 test.serial("messages, asks and the tree cross into a thread and back", async (t) => {
@@ -80,7 +80,10 @@ test.serial("messages, asks and the tree cross into a thread and back", async (t
   t.deepEqual(running.started[0], { thread: "worker", path: "/parent/worker", uid: 0 })
   for (let n = 0; n < 999; n++) system.send(worker, { kind: "add", by: 1 })
   t.deepEqual(await system.ask(worker, get, 10_000), { ok: true, value: 1_000 })
-  t.deepEqual(await system.ask(refTo<WorkerMessage>("/parent/worker/child"), get, 10_000), { ok: true, value: 100 })
+  t.deepEqual(await system.ask(createActorRef<WorkerMessage>("/parent/worker/child"), get, 10_000), {
+    ok: true,
+    value: 100,
+  })
   system.send(worker, { kind: "relay", to: parentText, text: "hello" })
   await until(() => running.texts.length === 1)
   t.deepEqual(running.texts, ["hello"])
@@ -154,7 +157,7 @@ test.serial("an ask across threads fails at once when the worker dies", async (t
   await until(() => running.started.length === 1)
   const response = running.system.ask<WorkerMessage, number>(worker, (replyTo) => ({ kind: "never", replyTo }), 60_000)
   const inside = running.system.ask<WorkerMessage, number>(
-    refTo<WorkerMessage>("/parent/worker/child"),
+    createActorRef<WorkerMessage>("/parent/worker/child"),
     (replyTo) => ({ kind: "never", replyTo }),
     60_000,
   )
@@ -171,10 +174,10 @@ test.serial("threads reach each other, ask each other and watch each other", asy
   const running = withThread(t, { ids: ["a", "b"] })
   await until(() => running.started.length === 2)
   const { system } = running
-  const [a, b] = [refTo<WorkerMessage>("/parent/a"), refTo<WorkerMessage>("/parent/b")]
+  const [a, b] = [createActorRef<WorkerMessage>("/parent/a"), createActorRef<WorkerMessage>("/parent/b")]
   const answer = await system.ask<WorkerMessage, string>(a, (replyTo) => ({ kind: "ask", to: b, replyTo }), 10_000)
   t.deepEqual(answer, { ok: true, value: "got 0" })
-  const missing = refTo<WorkerMessage>("/parent/c")
+  const missing = createActorRef<WorkerMessage>("/parent/c")
   t.deepEqual(
     await system.ask<WorkerMessage, string>(a, (replyTo) => ({ kind: "ask", to: missing, replyTo }), 10_000),
     {
@@ -182,7 +185,7 @@ test.serial("threads reach each other, ask each other and watch each other", asy
       value: "failed: exit",
     },
   )
-  system.send(a, { kind: "watch", target: refTo("/parent/b/child"), notify: parentText })
+  system.send(a, { kind: "watch", target: createActorRef("/parent/b/child"), notify: parentText })
   system.send(a, { kind: "watch", target: missing, notify: parentText })
   await until(() => running.texts.length === 1)
   t.deepEqual(running.texts, ["/parent/c gone"])
@@ -197,7 +200,7 @@ test.serial("threads reach each other, ask each other and watch each other", asy
 test.serial("a child inside a thread is restarted there, and can be killed from outside", async (t) => {
   const running = withThread(t)
   await until(() => running.started.length === 1)
-  const child = refTo<WorkerMessage>("/parent/worker/child")
+  const child = createActorRef<WorkerMessage>("/parent/worker/child")
   running.run((context) => context.watch(child, (exit) => ({ exit })))
   await running.system.ask(child, get, 10_000)
   t.true(await running.system.kill("/parent/worker/child", "test"))
@@ -333,7 +336,7 @@ requires(linux).serial("a thread that blocks in a system call still replies, res
     },
   }
   running.system.spawn({ id: "parent", actor: parent, config: undefined })
-  const sleeper = refTo<SleeperMessage>("/parent/sleeper")
+  const sleeper = createActorRef<SleeperMessage>("/parent/sleeper")
   await until(() => started === 1)
   const after = (replyTo: ActorRef<number>): SleeperMessage => ({ kind: "after", ms: 3_000, replyTo })
   // This exceeds the hang timeout, so the thread must have answered pings meanwhile.

@@ -1,10 +1,10 @@
 import test from "ava"
-import type { SourcedEntry } from "../../../actors/history/merge.ts"
+import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { estimateFullInMs } from "../../../ui/model/forecast.ts"
 
 const dayMs = 86_400_000
 
-const entry = (days: number, what: "address-assigned" | "address-released", ip: string): SourcedEntry => ({
+const entry = (days: number, what: "address-assigned" | "address-released", ip: string): SourcedHistoryEntry => ({
   atMs: days * dayMs,
   type: what,
   service: `default/of-${ip}`,

@@ -4,7 +4,7 @@ import type { ViewModel, ServiceModel } from "../../../ui/model/view-model.ts"
 import { initialViewState, type ViewState, applyKey } from "../../../ui/terminal/view-state.ts"
 import { renderScreen, type ScreenContent } from "../../../ui/terminal/screen.ts"
 import { parseKeys } from "../../../ui/terminal/terminal.ts"
-import { toEvents } from "../../../ui/model/events.ts"
+import { toTimelineEvents } from "../../../ui/model/events.ts"
 import { assessHealth } from "../../../ui/model/health.ts"
 import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
 
@@ -138,7 +138,7 @@ test("keys that arrive in one chunk are all handled, and escape sequences are na
 
 test("with 150 Services at 80 columns, problems come first and whole, and a fail-over is one line", (t) => {
   const production = productionModel()
-  const text = drawn({ model: production, events: toEvents(productionHistory) })
+  const text = drawn({ model: production, events: toTimelineEvents(productionHistory) })
     .join(" ")
     .replaceAll(/ +/g, " ")
   const [above = "", below = ""] = text.split(/NAMESPACE NAME \S+ ADDRESS VIA PORTS AGE/)

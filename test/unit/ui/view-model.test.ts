@@ -1,5 +1,5 @@
 import test from "ava"
-import { objectSet } from "../../../admin/manifests/objects.ts"
+import { createObjectSet } from "../../../admin/manifests/objects.ts"
 import { Takeovers } from "../../../ui/model/takeovers.ts"
 import type { Layer2Announcer } from "../../../ui/model/takeovers.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
@@ -40,7 +40,7 @@ const rules = { cluster: "test", installNamespace, loadBalancerClass: "", atMs: 
 
 function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2Announcer> = new Map()) {
   const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
-  return buildViewModel(objectSet(all, installNamespace), { ...rules, answering }).services[0]
+  return buildViewModel(createObjectSet(all, installNamespace), { ...rules, answering }).services[0]
 }
 
 test("the model gives the reason why a Service is unreachable", (t) => {
@@ -88,7 +88,11 @@ test("nodes with addresses in one subnet share a segment, regardless of their ot
     ["node-3", ["10.0.2.0/24"]],
     ["node-4", ["10.0.3.1/32"]],
   ])
-  const { nodes } = buildViewModel(objectSet(objects, installNamespace), { ...rules, answering: new Map(), subnets })
+  const { nodes } = buildViewModel(createObjectSet(objects, installNamespace), {
+    ...rules,
+    answering: new Map(),
+    subnets,
+  })
   t.deepEqual(
     nodes.map(({ segment }) => segment),
     ["10.0.1.0/24", "10.0.1.0/24", "10.0.2.0/24", undefined],
@@ -115,9 +119,10 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
   const names = ["node-1", "node-2", "node-3"]
   const cluster = names.flatMap((name) => [node(name), speaker(name, true)])
   const speakers = (...reports: readonly JsonObject[]) =>
-    buildViewModel(objectSet([...cluster, ...reports], installNamespace), { ...rules, answering: new Map() }).nodes.map(
-      (one) => one.speaker,
-    )
+    buildViewModel(createObjectSet([...cluster, ...reports], installNamespace), {
+      ...rules,
+      answering: new Map(),
+    }).nodes.map((one) => one.speaker)
   // The last report of node-1 is from before it lost its power, and does not count.
   const gone = [report("node-1", ["node-3"], ["node-2"]), report("node-2", ["node-1"], ["node-3"])]
   t.deepEqual(speakers(...gone), ["silent", "ready", "ready"])

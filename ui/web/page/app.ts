@@ -5,7 +5,7 @@ import { Details, useExplanation } from "./details.ts"
 import { useCluster } from "./follow.ts"
 import { RecentEvents } from "./events.ts"
 import { MapView } from "./map.ts"
-import { hrefOf, useRoute } from "./route.ts"
+import { toHref, useRoute } from "./route.ts"
 import { PlanView } from "./plan.ts"
 import { PoolsView } from "./pools.ts"
 import { ServicesView } from "./services.ts"
@@ -66,7 +66,7 @@ export function App() {
     <nav aria-label="Views">
       ${views.map(
         ({ id, name }, i) =>
-          html`<a href=${hrefOf({ view: id })} aria-current=${id === view ? "page" : undefined} title=${`Key ${i + 1}`}>
+          html`<a href=${toHref({ view: id })} aria-current=${id === view ? "page" : undefined} title=${`Key ${i + 1}`}>
             ${name}<small>${model && countOf(id, model)}</small>
           </a>`,
       )}
@@ -93,16 +93,16 @@ function useKeys(view: string): void {
     const pressed = (event: KeyboardEvent) => {
       if (event.ctrlKey || event.metaKey || event.altKey) return
       if (event.key === "Escape") {
-        location.hash = hrefOf({ view })
+        location.hash = toHref({ view })
         return
       }
       if (event.target instanceof Element && event.target.matches("input[type=search], textarea")) return
       const wanted = views[Number(event.key) - 1]
-      if (wanted !== undefined) location.hash = hrefOf({ view: wanted.id })
+      if (wanted !== undefined) location.hash = toHref({ view: wanted.id })
       if (event.key !== "/") return
       event.preventDefault()
       if (view === "services") document.querySelector<HTMLInputElement>("input[type=search]")?.focus()
-      else location.hash = hrefOf({ view: "services" })
+      else location.hash = toHref({ view: "services" })
     }
     addEventListener("keydown", pressed)
     return () => removeEventListener("keydown", pressed)

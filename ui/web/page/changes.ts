@@ -32,7 +32,7 @@ export function mergeChanges(known: readonly Change[], added: readonly Change[])
 }
 
 /** Describes the differences between two view models, newest first. */
-export function changesBetween(before: ViewModel, after: ViewModel): readonly Change[] {
+export function diffViewModels(before: ViewModel, after: ViewModel): readonly Change[] {
   const { atMs } = after
   const changes: Change[] = []
   // Unchanged Services keep their identity.

@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ServiceModel } from "../../model/view-model.ts"
 import { shortName } from "./format.ts"
-import { hrefOf } from "./route.ts"
+import { toHref } from "./route.ts"
 
 /** The selection and level of detail of the map. */
 export interface Focus {
@@ -47,7 +47,7 @@ export function Addresses({ services, focus, protocol, owner }: AddressesProps) 
           <a
             key=${`${ip} ${key}`}
             class=${`chip ${problem === undefined ? "" : "bad"} ${isHighlighted(key) ? "selected" : ""}`}
-            href=${hrefOf({ view: focus.view, service: key })}
+            href=${toHref({ view: focus.view, service: key })}
             data-ip=${ip}
             title=${problem ?? key}
           >
@@ -55,7 +55,7 @@ export function Addresses({ services, focus, protocol, owner }: AddressesProps) 
           </a>
         `,
       )}
-      ${shown.length > maxChips && html`<a class="more" href=${hrefOf({ view: "services", search: owner })}>Show all</a>`}
+      ${shown.length > maxChips && html`<a class="more" href=${toHref({ view: "services", search: owner })}>Show all</a>`}
     </div>
   `
 }

@@ -5,7 +5,7 @@ import type { Advice, Diagnosis, DiagnosisStep } from "../../../diagnosis/diagno
 import type { Timeline, ServiceModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
-import { hrefOf } from "./route.ts"
+import { toHref } from "./route.ts"
 import { EventItem } from "./events.ts"
 
 type Explained = Explanation & {
@@ -34,7 +34,7 @@ interface DetailsProps {
 export function Details({ service, serviceModel, view, explanation }: DetailsProps) {
   return html`
     <aside class="details" aria-label=${`Service ${service}`}>
-      <a class="close" href=${hrefOf({ view })} aria-label="Close">✕</a>
+      <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
       ${serviceModel === undefined && html`<p class="muted">There is no Service of this name and of type LoadBalancer.</p>`}
       ${serviceModel && html`<${Facts} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import type { TimelineEvent } from "../../model/view-model.ts"
 import { formatClock, formatDate } from "./format.ts"
-import { hrefOf } from "./route.ts"
+import { toHref } from "./route.ts"
 
 const maxShown = 30
 
@@ -22,7 +22,7 @@ export function EventItem({
   isDimmed,
 }: EventItemProps) {
   const time = html`<time class="mono" title=${formatDate(atMs)}>${formatClock(atMs)}</time>`
-  const title = service && view ? html`<a href=${hrefOf({ view, service })}>${text}</a>` : text
+  const title = service && view ? html`<a href=${toHref({ view, service })}>${text}</a>` : text
   return html`
     <li class=${isDimmed === true ? "muted" : ""}>
       ${onSelect ? html`<button type="button" aria-label=${`Show the map at ${formatClock(atMs)}`} onClick=${() => onSelect(atMs)}>${time}</button>` : time}

@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks"
 import type { ViewModel, ViewModelUpdate } from "../../model/view-model.ts"
 import { request, RequestError } from "./api.ts"
-import { type Change, changesBetween, mergeChanges } from "./changes.ts"
+import { type Change, diffViewModels, mergeChanges } from "./changes.ts"
 
 export interface PageState {
   readonly model?: ViewModel
@@ -41,7 +41,7 @@ async function run(set: (change: (before: PageState) => PageState) => void): Pro
       set(({ model: before, changes }) => {
         if (update === undefined) return { changes, ...(before && { model: before }) }
         const model = applyUpdate(before, update)
-        const news = before === undefined ? [] : changesBetween(before, model)
+        const news = before === undefined ? [] : diffViewModels(before, model)
         return { model, changes: mergeChanges(changes, news) }
       })
     } catch (thrown) {

@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { Health, HealthItem } from "../../model/view-model.ts"
-import { hrefOf } from "./route.ts"
+import { toHref } from "./route.ts"
 import { problems as onlyProblems } from "./services.ts"
 
 const maxCollapsed = 5
 
 function linkOf({ view, service, severity }: HealthItem): string {
-  if (service !== undefined) return hrefOf({ view: "map", service })
-  return hrefOf(view === "services" && severity === "bad" ? { view, search: onlyProblems } : { view })
+  if (service !== undefined) return toHref({ view: "map", service })
+  return toHref(view === "services" && severity === "bad" ? { view, search: onlyProblems } : { view })
 }
 
 /** The verdict and the counts, for the header. */

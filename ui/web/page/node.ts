@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
 import type { NodeModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
 import { Addresses, type Focus } from "./chip.ts"
-import { hrefOf } from "./route.ts"
+import { toHref } from "./route.ts"
 import { formatCount } from "./format.ts"
 
 interface NodeProps {
@@ -63,7 +63,7 @@ export function NodeTile({ node, own, sessions, rank }: NodeProps) {
   return html`
     <a
       class=${`card tile ${severity} ${rank === 0 ? "selected" : ""}`}
-      href=${hrefOf({ view: "services", search: node.name })}
+      href=${toHref({ view: "services", search: node.name })}
       data-node=${node.name}
     >
       <strong><i class=${`mark ${severity}`}></i>${node.name}</strong>

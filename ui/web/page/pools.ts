@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import type { ViewModel, PoolModel, RangeModel } from "../../model/view-model.ts"
 
 import { useRequest } from "./use-request.ts"
-import { hrefOf } from "./route.ts"
+import { toHref } from "./route.ts"
 import { formatTimeSpan, shortName } from "./format.ts"
 
 /** Shows the usage and the assigned addresses of each pool. */
@@ -50,8 +50,8 @@ function Usage({ pool, family, size, assigned }: PoolModel["usage"][number] & { 
   const severity = share === 1 ? "bad" : share >= 0.8 ? "warn" : "good"
   return html`
     <p class="usage">
-      <span>${family}: ${assigned.toLocaleString("en")} of ${sizeText(size)} assigned</span>
-      <b class=${severity}>${share === 1 ? "full" : `${sizeText(size - assigned)} free`}</b>
+      <span>${family}: ${assigned.toLocaleString("en")} of ${formatPoolSize(size)} assigned</span>
+      <b class=${severity}>${share === 1 ? "full" : `${formatPoolSize(size - assigned)} free`}</b>
     </p>
     <div class="bar" role="meter" aria-valuenow=${Math.round(100 * share)} aria-label=${`${pool} ${family}`}>
       <i class=${severity} style=${{ width: `${100 * share}%` }}></i>
@@ -64,7 +64,7 @@ function Range({ range, owners }: { readonly range: RangeModel; readonly owners:
   return html`
     <details class="range" open=${owners.size <= maxOpenAddresses}>
       <summary>
-        <span class="mono">${text}</span> <small>${taken.length.toLocaleString("en")} of ${sizeText(size)} assigned</small>
+        <span class="mono">${text}</span> <small>${taken.length.toLocaleString("en")} of ${formatPoolSize(size)} assigned</small>
         ${size < length && html`<small> (avoidBuggyIPs excludes .0 and .255)</small>`}
       </summary>
       <${Cells} range=${range} owners=${owners} />
@@ -73,7 +73,7 @@ function Range({ range, owners }: { readonly range: RangeModel; readonly owners:
 }
 
 /** Formats a number of addresses: `254`, `2·10^19`. */
-export const sizeText = (size: number): string =>
+export const formatPoolSize = (size: number): string =>
   size < 1e9 ? size.toLocaleString("en") : size.toExponential(0).replace("e+", "·10^").replace(/^1·/, "")
 
 function Cells({ range: { first, length, taken }, owners }: { readonly range: RangeModel; readonly owners: Owners }) {
@@ -87,7 +87,7 @@ function Cells({ range: { first, length, taken }, owners }: { readonly range: Ra
       ${cells.map(({ offset, ip }) => {
         if (ip === undefined) return html`<span class="mono">${lastPart(first, offset)}</span>`
         const keys = owners.get(ip) ?? []
-        return html`<a href=${keys[0] && hrefOf({ view: "pools", service: keys[0] })}>
+        return html`<a href=${keys[0] && toHref({ view: "pools", service: keys[0] })}>
           <b class="mono">${ip}</b>${keys.map(shortName).join(", ")}
         </a>`
       })}

@@ -9,7 +9,7 @@ export interface Route {
 }
 
 /** Returns the URL fragment of a route. */
-export function hrefOf({ view, service, search }: Route): string {
+export function toHref({ view, service, search }: Route): string {
   return `#/${view}${service === undefined ? "" : `/${service}`}${search ? `?${encodeURIComponent(search)}` : ""}`
 }
 

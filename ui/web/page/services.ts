@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
 import type { ViewModel, ServiceModel } from "../../model/view-model.ts"
-import { hrefOf } from "./route.ts"
+import { toHref } from "./route.ts"
 import { formatCount, formatTimeSpan } from "./format.ts"
 
 interface ServicesProps {
@@ -20,7 +20,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
     .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
   const find = (text: string) => {
     // Avoid a browser history entry for each letter.
-    history.replaceState(null, "", hrefOf({ view: "services", search: text }))
+    history.replaceState(null, "", toHref({ view: "services", search: text }))
     dispatchEvent(new HashChangeEvent("hashchange"))
   }
   const keys = arrowKeys(found, selected, search)
@@ -132,7 +132,7 @@ function Row({
   return html`
     <div class=${`row ${selected ? "selected" : ""}`} role="row" title=${problem ?? key}>
       <span role="cell"><i class=${`mark ${severity}`}></i>${namespace}</span>
-      <span role="cell"><a href=${hrefOf({ view: "services", service: key, search })}>${name}</a></span>
+      <span role="cell"><a href=${toHref({ view: "services", service: key, search })}>${name}</a></span>
       <span role="cell" class="mono">${addresses.join(" ") || "pending"}</span>
       <span role="cell" class="mono">${ports.join(" ") || "–"}</span>
       <span role="cell">${pool ?? "–"}</span>
@@ -150,6 +150,6 @@ export function arrowKeys(services: readonly ServiceModel[], selected: string | 
     event.preventDefault()
     const at = services.findIndex(({ key }) => key === selected)
     const next = services[Math.min(services.length - 1, Math.max(0, at + step))]
-    if (next !== undefined) location.hash = hrefOf({ view: "services", service: next.key, search })
+    if (next !== undefined) location.hash = toHref({ view: "services", service: next.key, search })
   }
 }

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url"
 import { isMainThread, Worker } from "node:worker_threads"
 import { usePermittedCapabilities } from "../../../../io/capabilities.ts"
-import { packetPort } from "../../../../io/packet-port.ts"
+import { createPacketPort } from "../../../../io/packet-port.ts"
 import { createRawLoop } from "../../../../io/raw-loop.ts"
 
 // Runs bundled in the image, and checks whether a worker thread may open a packet socket.
@@ -12,7 +12,7 @@ if (isMainThread) {
   usePermittedCapabilities()
   const loop = createRawLoop()
   const loopback = 1
-  const opened = packetPort(loop).open({ interfaceIndex: loopback, frames: "arp" }, { frame() {}, error() {} })
+  const opened = createPacketPort(loop).open({ interfaceIndex: loopback, frames: "arp" }, { frame() {}, error() {} })
   console.log(opened.ok ? "opened" : opened.error.code)
   loop.stop()
 }

@@ -1,8 +1,8 @@
 import anyTest from "ava"
 import { decideBgp } from "../../../../decisions/announcement/bgp.ts"
-import { desiredPeers } from "../../../../actors/peers/sessions.ts"
+import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
-import { compile } from "../../../../config/compile.ts"
+import { compileConfiguration } from "../../../../config/compile.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { endpoints, node as nodeFacts, service, view } from "../../../support/announcer/facts.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../../support/configuration.ts"
@@ -10,7 +10,7 @@ import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisit
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
-import { routesOfSession } from "../../../../actors/session/route-groups.ts"
+import { groupRoutesForPeer } from "../../../../actors/session/route-groups.ts"
 
 /** Tests that annotations on the resources reach the tables of real routers. */
 
@@ -23,7 +23,7 @@ const address = "198.51.100.7" as Ip
 
 /** Returns the desired peers of this node. */
 function desired(link: Link, peerASN: number, annotations: Record<string, string>): readonly DesiredPeer[] {
-  const result = compile({
+  const result = compileConfiguration({
     ...nothing,
     pools: [poolNamed("p", { addresses: ["198.51.100.0/24"] })],
     bgpAdvertisements: [{ ...bgpNamed("a", {}), annotations }, bgpNamed("b", { communities: ["65000:1"] })],
@@ -36,9 +36,9 @@ function desired(link: Link, peerASN: number, annotations: Record<string, string
   const around = view({ nodes: new Map([["charlie", nodeFacts("charlie")]]), snapshot: result.value })
   const { decision } = decideBgp(service(), [address], pool, endpoints("charlie"), around)
   if (decision.kind !== "announce") throw new Error(decision.reason)
-  return desiredPeers({ peers: result.value.peers, labels: {}, drained: false }, "charlie").map((peer) => ({
+  return selectDesiredPeers({ peers: result.value.peers, labels: {}, drained: false }, "charlie").map((peer) => ({
     ...peer,
-    routes: routesOfSession(peer.name, decision.routes),
+    routes: groupRoutesForPeer(peer.name, decision.routes),
   }))
 }
 

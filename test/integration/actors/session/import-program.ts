@@ -1,13 +1,13 @@
 // Runs a speaker in its own network namespace. It reads desired peers or "shutdown" as JSON lines, and prints one
 // report per line.
 import { createInterface } from "node:readline"
-import { importProtocol } from "../../../../actors/session/kernel-plan.ts"
+import { importRouteProtocolId } from "../../../../actors/session/kernel-plan.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
-import { routingPort } from "../../../../io/routing.ts"
+import { createRoutingPort } from "../../../../io/routing.ts"
 import { network } from "../../../support/session/network.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
-const speaker = startSpeaker({ parts: { network, routing: routingPort(importProtocol) } })
+const speaker = startSpeaker({ parts: { network, routing: createRoutingPort(importRouteProtocolId) } })
 const print = (line: unknown): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
 let version = 0
 let logged = 0

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import { createSocket } from "node:dgram"
 import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
-import { metallbKey, metallbKeys } from "../../../../protocols/memberlist/encryption.ts"
+import { deriveMetallbKey, deriveMetallbKeys } from "../../../../protocols/memberlist/encryption.ts"
 import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
 import { hex } from "../../../support/memberlist/vectors.ts"
 import {
@@ -45,7 +45,7 @@ async function ours(name: string, encrypted: boolean, thread = false): Promise<T
   return startTroupe({ name, bindAddress: nextAddress(), bindPort: 0, profile, nodeMeta, ...security }, thread)
 }
 async function theirs(name: string, encrypted: boolean): Promise<Peer> {
-  const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(metallbKey(Buffer.from(secret)))] : [])]
+  const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(deriveMetallbKey(Buffer.from(secret)))] : [])]
   return startMemberlist(real.binary, name, nextAddress(), flags)
 }
 
@@ -242,7 +242,15 @@ live(
 
 live("a mixed ring works with a label, and with compression only on Troupe's side", async (t) => {
   t.timeout(120_000)
-  const flags = ["-label", "blue", "-compress=false", "-push-pull", "3s", "-key", hex(metallbKey(Buffer.from(secret)))]
+  const flags = [
+    "-label",
+    "blue",
+    "-compress=false",
+    "-push-pull",
+    "3s",
+    "-key",
+    hex(deriveMetallbKey(Buffer.from(secret))),
+  ]
   const config = { bindPort: 0, profile, secretKey: secret, label: "blue" }
   const us = await startTroupe({ name: "ours-a", bindAddress: nextAddress(), ...config })
   const them = [
@@ -264,7 +272,7 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
 
 live("a mixed ring works with the key that MetalLB derives from the Secret since v0.16", async (t) => {
   t.timeout(120_000)
-  const [, key = new Uint8Array()] = metallbKeys(Buffer.from(secret))
+  const [, key = new Uint8Array()] = deriveMetallbKeys(Buffer.from(secret))
   const newer = (name: string) =>
     startMemberlist(real.binary, name, nextAddress(), ["-push-pull", "3s", "-key", hex(key)])
   const [oursA, oursB] = [await ours("ours-a", true), await ours("ours-b", true)]
@@ -285,7 +293,7 @@ live("a mixed ring works with the key that MetalLB derives from the Secret since
 requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
   t.timeout(120_000)
   const us = await startTroupe({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
-  const flags = ["-push-pull", "3s", "-key", hex(metallbKey(Buffer.from(secret)))]
+  const flags = ["-push-pull", "3s", "-key", hex(deriveMetallbKey(Buffer.from(secret)))]
   const them = await startMemberlist(real.binary, "real-a", "::1", flags)
   us.join(them)
   await agree([us, them])

@@ -6,10 +6,10 @@ import ava from "ava"
 import type { SpeakerMetrics, WitnessStatus } from "../../../../actors/announcer/messages.ts"
 import { UserError } from "../../../../common/user-error.ts"
 import { scrape } from "../../../../daemon/metrics/metrics.ts"
-import { speakerMetrics } from "../../../../daemon/metrics/speaker.ts"
+import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { speakerFlags } from "../../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../../daemon/flags/parse.ts"
-import { openWitness, passwordVariable } from "../../../../daemon/witness/open.ts"
+import { openWitness, witnessPasswordVariable } from "../../../../daemon/witness/open.ts"
 import { requires } from "../../../support/requires.ts"
 import { RedisServer, until } from "../../../support/witness/redis-server.ts"
 
@@ -35,7 +35,7 @@ test("the witness is off by default, is set by flag or environment, and is not n
   const file = path.join(directory, "password")
   fs.writeFileSync(file, "secret\n")
   t.truthy(await opened(["--witness=redis://h", `--witness-password-file=${file}`]))
-  t.truthy(await opened(["--witness=redis://h"], { [passwordVariable]: "secret" }))
+  t.truthy(await opened(["--witness=redis://h"], { [witnessPasswordVariable]: "secret" }))
 })
 
 for (const [args, message] of [
@@ -112,7 +112,7 @@ const witness: WitnessStatus = {
   left: ["192.0.2.2"],
 }
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
-  const text = await scrape((to) => speakerMetrics(to, of))
+  const text = await scrape((to) => exportSpeakerMetrics(to, of))
   return text.split("\n").filter((line) => /^troupe_(witness|layer2_(election|sticky))/.test(line))
 }
 

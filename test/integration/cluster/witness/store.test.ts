@@ -7,7 +7,7 @@ import path from "node:path"
 import { once } from "node:events"
 import ava from "ava"
 import { parseWitness } from "../../../../daemon/witness/address.ts"
-import { redisStore } from "../../../../daemon/witness/redis-store.ts"
+import { openRedisStore } from "../../../../daemon/witness/redis-store.ts"
 import type { WitnessResponse, WitnessRequest, WitnessStore } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { requires } from "../../../support/requires.ts"
@@ -38,7 +38,7 @@ async function store(
 ) {
   const address = parseWitness(url, { prefix: "troupe:", ...over })
   if (!address.ok) throw new Error(address.error)
-  const made = await redisStore(address.value)
+  const made = await openRedisStore(address.value)
   open.push(made)
   return made
 }

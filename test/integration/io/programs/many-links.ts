@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { isDeepStrictEqual } from "node:util"
 import type { SyscallResult } from "../../../../io/outcome.ts"
-import { packetPort } from "../../../../io/packet-port.ts"
+import { createPacketPort } from "../../../../io/packet-port.ts"
 import { createRawLoop } from "../../../../io/raw-loop.ts"
 
 const ip = (...commands: readonly string[]) => execFileSync("ip", ["-batch", "-"], { input: commands.join("\n") })
@@ -14,7 +14,7 @@ function valueOf<Value>(outcome: SyscallResult<Value>): Value {
 }
 
 const loop = createRawLoop()
-const port = packetPort(loop)
+const port = createPacketPort(loop)
 const cached = () => valueOf(port.interfaces("cached"))
 
 async function until(holds: () => boolean): Promise<void> {

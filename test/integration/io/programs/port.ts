@@ -1,6 +1,6 @@
 // Runs a packet port on the main thread. Commands and events are JSON lines.
 import { createInterface } from "node:readline"
-import { packetPort } from "../../../../io/packet-port.ts"
+import { createPacketPort } from "../../../../io/packet-port.ts"
 import { createRawLoop } from "../../../../io/raw-loop.ts"
 import type { PacketFilter, PacketPort, PacketSocket } from "../../../../supervision/environment.ts"
 
@@ -14,7 +14,7 @@ export type PortCommand =
   | { readonly kind: "close" }
 
 const loop = createRawLoop()
-const port: PacketPort = packetPort(loop)
+const port: PacketPort = createPacketPort(loop)
 let socket: PacketSocket | undefined
 
 const print = (line: Readonly<Record<string, unknown>>) => process.stdout.write(`${JSON.stringify(line)}\n`)

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { startEmbeddedApi } from "../../../../api-server/index.ts"
-import { definitions } from "../../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../../support/requires.ts"
 
@@ -20,7 +20,7 @@ live("kubectl applies deploy/crds, explains a field and lists a kind", async (t)
       })
     ).stdout
   const applied = await runKubectl("apply", "-f", fileURLToPath(new URL("../../../../deploy/crds", import.meta.url)))
-  t.is(applied.trim().split("\n").length, definitions.length)
+  t.is(applied.trim().split("\n").length, customResourceDefinitions.length)
   t.regex(applied, /ipaddresspools\.metallb\.io created/)
   t.regex(applied, /bgpsessionstates\.troupe\.dev created/)
   t.regex(await runKubectl("explain", "ipaddresspools.spec.addresses"), /Address ranges/)

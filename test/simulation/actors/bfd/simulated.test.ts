@@ -1,7 +1,7 @@
 import test from "ava"
 import { bfdActor } from "../../../../actors/bfd/bfd.ts"
 import {
-  bfdKey,
+  toBfdSessionKey,
   type BfdCommand,
   type BfdReport,
   type BfdSessionReport,
@@ -9,7 +9,7 @@ import {
 } from "../../../../actors/bfd/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
-import { refTo, startSystem, type System } from "../../../../supervision/system.ts"
+import { createActorRef, startSystem, type System } from "../../../../supervision/system.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 
@@ -41,11 +41,11 @@ function node(
       return undefined
     },
   }
-  const bfd = refTo<BfdCommand>("/bfd")
+  const bfd = createActorRef<BfdCommand>("/bfd")
   system.spawn({ id: "bfd", actor: bfdActor, config: undefined })
   const ref = system.spawn({ id: "subscriber", actor: subscriber, config: undefined })
   system.send(bfd, { kind: "subscribe", subscriber: ref })
-  const key = bfdKey({ peer, multihop: false })
+  const key = toBfdSessionKey({ peer, multihop: false })
   return {
     system,
     reports,

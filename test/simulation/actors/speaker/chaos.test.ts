@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
 import { decideService } from "../../../../decisions/announcement/service.ts"
-import { compile } from "../../../../config/compile.ts"
+import { compileConfiguration } from "../../../../config/compile.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../../../config/facts.ts"
 import { endpoints, ip, node, service } from "../../../support/announcer/facts.ts"
 import { nothing } from "../../../support/configuration.ts"
@@ -74,7 +74,10 @@ class Model {
   others: readonly string[] = ["alpha", "bravo"]
 
   wanted(): { readonly table: readonly string[]; readonly routes: readonly string[] } {
-    const compiled = compile({ ...nothing, ...plain, nodes: [...this.nodes.values()] }, { nodeName: "charlie" })
+    const compiled = compileConfiguration(
+      { ...nothing, ...plain, nodes: [...this.nodes.values()] },
+      { nodeName: "charlie" },
+    )
     if (!compiled.ok) throw new Error("the configuration is valid")
     const view = {
       nodeName: "charlie",

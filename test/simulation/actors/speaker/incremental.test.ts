@@ -4,7 +4,7 @@ import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
 import type { Member } from "../../../../cluster/messages.ts"
-import { addressTag } from "../../../../cluster/node-meta.ts"
+import { hashAddress } from "../../../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../../../config/facts.ts"
 import { maxAliveAhead } from "../../../../decisions/announcement/failover-rank.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
@@ -58,7 +58,7 @@ const memberStates: readonly ((name: string, address: string) => Member)[] = [
   (name) => troupeMember(name, "alive", { claims: [] }),
   (name) => troupeMember(name, "dead", { claims: [] }),
   (name) => troupeMember(name, "alive", { claims: [], drained: true }),
-  (name, claimed) => troupeMember(name, "alive", { claims: [{ address: addressTag(ip(claimed)), epoch: 1 }] }),
+  (name, claimed) => troupeMember(name, "alive", { claims: [{ address: hashAddress(ip(claimed)), epoch: 1 }] }),
   (name) => (name === "alpha" ? member(name) : troupeMember(name, "left", { claims: [] })),
 ]
 

@@ -1,6 +1,6 @@
 // Make before break: the old leader answers until the new one has started.
 import test from "ava"
-import { Segment } from "../../../../cluster/liveness/segment.ts"
+import { SegmentLiveness } from "../../../../cluster/liveness/segment.ts"
 import type { AnswerOverrides, SegmentConfig, RankedAddress } from "../../../../cluster/liveness/state.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 import { ip } from "../../../support/arp/frames.ts"
@@ -13,7 +13,7 @@ const standby: RankedAddress = { ip: vip, role: "standby", ahead: ["next"] }
 
 function scene(liveness = true) {
   const host = new RecordingHost()
-  const segment = new Segment(host, { session: 1, clockOffsetMs: 0 })
+  const segment = new SegmentLiveness(host, { session: 1, clockOffsetMs: 0 })
   const desired = (...addresses: readonly RankedAddress[]): SegmentConfig => ({
     self: "us",
     mac: mac.us,

@@ -1,11 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
-import { services } from "../../../../kubernetes/client/collections.ts"
-import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
+import { serviceCollection } from "../../../../kubernetes/client/collections.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import { Reflector } from "../../../../kubernetes/client/reflector.ts"
 import { connectTo, fakeApi, accelerated, status, until } from "../../../support/kubernetes/client/fake-api.ts"
 
-const all = services.path
+const all = serviceCollection.path
 const action = fc.constantFrom(
   ..."put put put remove again reset end garbage compact list-fails watch-fails watch-expires cut wait".split(" "),
 )
@@ -20,9 +20,9 @@ test("the cache converges despite failures, and each object's events arrive in o
       const wrong: string[] = []
       const reflector = new Reflector<string>({
         cluster,
-        collection: services,
+        collection: serviceCollection,
         time,
-        keep: (object) => ["uid", "colour"].map((name) => textOf(objectAt(object, "metadata")[name])).join(),
+        keep: (object) => ["uid", "colour"].map((name) => asString(getObjectAt(object, "metadata")[name])).join(),
         on: {
           changed(key, value) {
             const before = delivered.get(key)

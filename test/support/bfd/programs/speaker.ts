@@ -3,11 +3,11 @@ import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { BfdCommand, BfdReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
 import type { BfdThreadConfig } from "../../../../daemon/threads/bfd.ts"
-import { descriptorTable } from "../../../../io/descriptors.ts"
+import { createDescriptorTable } from "../../../../io/descriptors.ts"
 import type { Actor, Context, Log, ThreadEntry } from "../../../../supervision/actor.ts"
-import { realEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { refTo, startSystem } from "../../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../../supervision/system.ts"
 
 export type SpeakerCommand =
   | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
@@ -65,24 +65,24 @@ function publishSessions({ bfd, sessions }: State, context: Context<Message>): v
   if (sessions !== undefined) context.send(bfd, { kind: "sessions", sessions })
 }
 
-const config: BfdThreadConfig = { descriptors: descriptorTable(), logLevel: "info" }
+const config: BfdThreadConfig = { descriptors: createDescriptorTable(), logLevel: "info" }
 const entry: ThreadEntry<BfdCommand> = {
   kind: "module",
   url: new URL("../../../../daemon/threads/bfd.ts", import.meta.url).href,
   config,
 }
-const system = startSystem({ name: "test", environment: realEnvironment(), log })
+const system = startSystem({ name: "test", environment: createRealEnvironment(), log })
 system.spawn({ id: "speaker", actor: speaker, config: entry })
 
 async function perform(command: SpeakerCommand): Promise<void> {
   switch (command.kind) {
     case "sessions":
-      return system.send(refTo<Message>("/speaker"), command)
+      return system.send(createActorRef<Message>("/speaker"), command)
     case "kill":
       return print({ kind: "killed", there: await system.kill(command.path) })
     case "shutdown": {
       const make = (replyTo: ActorRef<{ readonly kind: "shut-down" }>): BfdCommand => ({ kind: "shutdown", replyTo })
-      const answer = await system.ask(refTo<BfdCommand>("/speaker/bfd"), make, 10_000)
+      const answer = await system.ask(createActorRef<BfdCommand>("/speaker/bfd"), make, 10_000)
       return print({ kind: "shut-down", ok: answer.ok })
     }
     case "snapshot":

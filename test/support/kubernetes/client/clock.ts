@@ -1,10 +1,10 @@
-import type { Time } from "../../../../kubernetes/client/time.ts"
+import type { ClientClock } from "../../../../kubernetes/client/time.ts"
 
 /** Creates a manually advanced clock. */
 export function clock() {
   let nowMs = 0
   const timers = new Set<{ atMs: number; run: () => void }>()
-  const time: Time = {
+  const time: ClientClock = {
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
     random: () => 0.5,

@@ -2,11 +2,11 @@ import type { ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
-import { type KubernetesClusterApi, kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { type KubernetesClusterApi, createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../../../../kubernetes/client/load.ts"
 import { type EmbeddedApi, type KubeObject, startEmbeddedApi } from "../../../../api-server/index.ts"
 import { conversions } from "../../../../kubernetes/resources/convert.ts"
-import { definitions } from "../../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { accelerated, kubeconfig, memoryLog, temporaryDirectory, until } from "./fake-api.ts"
 
@@ -14,7 +14,7 @@ export const ours = "metallb-system"
 
 /** Starts the embedded API server with the install namespace, the CRDs and two Troupe Pods, and creates clients for it. */
 export async function embeddedCluster(t: ExecutionContext) {
-  const server = await startEmbeddedApi({ listen: [{}], definitions, conversions })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: ours } })
   const pod = (name: string) =>
     server.objects.create({
@@ -31,7 +31,7 @@ export async function embeddedCluster(t: ExecutionContext) {
   async function client(podName?: string): Promise<{ cluster: Cluster; api: KubernetesClusterApi }> {
     const cluster = await loadCluster({ kubeconfig: file, time })
     if (!cluster.ok) throw new Error(cluster.error)
-    const api = kubernetesClusterApi(cluster.value, omitUndefined({ namespace: ours, log, time, podName }))
+    const api = createClusterApi(cluster.value, omitUndefined({ namespace: ours, log, time, podName }))
     closing.push(async () => {
       await api.stop()
       await cluster.value.close()

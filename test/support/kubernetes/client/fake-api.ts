@@ -6,8 +6,8 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
 import { loadCluster } from "../../../../kubernetes/client/load.ts"
-import type { Log } from "../../../../kubernetes/client/log.ts"
-import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
+import type { ClientLog } from "../../../../kubernetes/client/log.ts"
+import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 
 /** A scriptable API server, for failures that a correct one does not produce. */
@@ -241,7 +241,7 @@ export function kubeconfig(server: string, more: { cluster?: object; user?: obje
 
 export async function connectTo(
   api: { readonly url: string },
-  options: { time?: Time; cluster?: object; user?: object } = {},
+  options: { time?: ClientClock; cluster?: object; user?: object } = {},
 ): Promise<Cluster> {
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(api.url, options))
@@ -253,13 +253,13 @@ export async function connectTo(
 const requestTimeoutsMs = [30_000, 60_000]
 
 /** Speeds up timers by `factor`. Request timeouts keep their full length, so that a busy machine causes no failure. */
-export const accelerated = (factor: number): Time => ({
-  ...realTime,
-  monotonicMs: () => realTime.monotonicMs() * factor,
-  after: (delayMs, run) => realTime.after(requestTimeoutsMs.includes(delayMs) ? delayMs : delayMs / factor, run),
+export const accelerated = (factor: number): ClientClock => ({
+  ...systemClock,
+  monotonicMs: () => systemClock.monotonicMs() * factor,
+  after: (delayMs, run) => systemClock.after(requestTimeoutsMs.includes(delayMs) ? delayMs : delayMs / factor, run),
 })
 
-export function memoryLog(): Log & { readonly lines: string[] } {
+export function memoryLog(): ClientLog & { readonly lines: string[] } {
   const lines: string[] = []
   const line =
     (level: string) =>

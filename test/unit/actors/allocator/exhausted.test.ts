@@ -6,7 +6,7 @@ import {
   invalidateExhaustedPools,
   cacheExhaustedPools,
 } from "../../../../actors/allocator/exhausted.ts"
-import type { ReconcileResult } from "../../../../actors/allocator/messages.ts"
+import type { ServiceReconcileResult } from "../../../../actors/allocator/messages.ts"
 import { type SharingTerms, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
 import { onAddressReleased, onReconciled } from "../../../../actors/allocator/reconcile.ts"
@@ -90,7 +90,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
       isCertain: true,
       hasReleasedAddress: false,
       verdict,
-    } as unknown as ReconcileResult
+    } as unknown as ServiceReconcileResult
     onReconciled(now, { kind: "reconciled", key: "ns/web", outcome, timedOut: false }, context)
     t.deepEqual([...now.directory.exhausted], meanwhile ? [] : ["a"])
     t.deepEqual([...now.converging], meanwhile ? ["ns/web"] : [])

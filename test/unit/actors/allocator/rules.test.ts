@@ -1,16 +1,16 @@
 import test from "ava"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import { sortForAdoption } from "../../../../actors/allocator/allocator-state.ts"
-import { capacityOf } from "../../../../decisions/allocation/capacity.ts"
+import { countPoolCapacity } from "../../../../decisions/allocation/capacity.ts"
 import { needsReconcile } from "../../../../actors/allocator/allocator.ts"
-import { addressAssigned } from "../../../../decisions/allocation/condition.ts"
+import { addressAssignedConditionType } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
-import { stackFamilyOf } from "../../../../decisions/allocation/families.ts"
-import { logLinesOf } from "../../../../actors/allocator/log-lines.ts"
-import { describeRefusal } from "../../../../decisions/allocation/reasons.ts"
-import { requestedAddresses, requestedPool, sharingTermsOf } from "../../../../decisions/allocation/request.ts"
+import { getStackFamily } from "../../../../decisions/allocation/families.ts"
+import { buildAllocationLogLines } from "../../../../actors/allocator/log-lines.ts"
+import { describeAllocationRefusal } from "../../../../decisions/allocation/reasons.ts"
+import { parseRequestedAddresses, getRequestedPool, getSharingTerms } from "../../../../decisions/allocation/request.ts"
 import type { IPAddressPoolSpec, NamespaceFacts, ServiceFacts } from "../../../../config/facts.ts"
-import { compile } from "../../../../config/compile.ts"
+import { compileConfiguration } from "../../../../config/compile.ts"
 import type { Pool } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { nothing } from "../../../support/configuration.ts"
@@ -20,7 +20,7 @@ import { dualStack, holding, service } from "../../../support/service.ts"
 /** MetalLB's allocation rules as tables. Each row has an input and the expected result. */
 
 const poolsWith = (specs: PoolSpecs, namespaces: readonly NamespaceFacts[]): ReadonlyMap<string, Pool> => {
-  const result = compile({ ...nothing, pools: poolFactsOf(specs), namespaces })
+  const result = compileConfiguration({ ...nothing, pools: poolFactsOf(specs), namespaces })
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value.pools
 }
@@ -52,7 +52,7 @@ for (const [what, facts, want] of [
   ["Local without a selector", { externalTrafficPolicy: "Local", selector: {} }, { backend: "" }],
   ["Cluster: no backend key", { externalTrafficPolicy: "Cluster", selector }, { backend: "" }],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, object])[])
-  test(`keys of a Service: ${what}`, (t) => t.like(sharingTermsOf(service("ns/web", facts)), want))
+  test(`keys of a Service: ${what}`, (t) => t.like(getSharingTerms(service("ns/web", facts)), want))
 
 const key = { annotations: { "metallb.io/allow-shared-ip": "k", "metallb.io/loadBalancerIPs": "10.0.0.1" } }
 const local = { ...key, externalTrafficPolicy: "Local" }
@@ -193,8 +193,8 @@ for (const [addresses, want] of [
   [["10.0.0.1", "fc00::1", "10.0.0.2"], 'IPFamilyForAddresses: invalid ips length 3 ["10.0.0.1" "fc00::1" "10.0.0.2"]'],
 ] as const)
   test(`family of [${addresses.join(" ")}]`, (t) => {
-    const family = stackFamilyOf(addresses)
-    t.is(family.ok ? family.value : describeRefusal(family.error), want)
+    const family = getStackFamily(addresses)
+    t.is(family.ok ? family.value : describeAllocationRefusal(family.error), want)
   })
 
 const v4 = ["10.0.0.0/30"]
@@ -305,8 +305,8 @@ for (const [what, facts, want] of [
   ],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, string])[])
   test(`requested addresses: ${what}`, (t) => {
-    const requested = requestedAddresses(service("ns/web", facts))
-    t.is(requested.ok ? requested.value.join(" ") : describeRefusal(requested.error), want)
+    const requested = parseRequestedAddresses(service("ns/web", facts))
+    t.is(requested.ok ? requested.value.join(" ") : describeAllocationRefusal(requested.error), want)
   })
 
 for (const [annotations, want] of [
@@ -316,7 +316,7 @@ for (const [annotations, want] of [
   [{ "metallb.io/address-pool": "", "metallb.universe.tf/address-pool": "old" }, ""],
 ] as const satisfies readonly (readonly [ServiceFacts["annotations"], string])[])
   test(`requested pool: ${JSON.stringify(annotations)}`, (t) =>
-    t.is(requestedPool(service("ns/web", { annotations })), want))
+    t.is(getRequestedPool(service("ns/web", { annotations })), want))
 
 const mismatch = (list: string) => `requested loadBalancer IP(s) [${list}] does not match the ipFamily of the service`
 for (const [what, facts, want] of [
@@ -432,7 +432,7 @@ for (const [addresses, avoidBuggyIPs, want] of [
 ] as const)
   test(`capacity at the edge: ${addresses.join(" ")}${avoidBuggyIPs ? ", none buggy" : ""}`, (t) => {
     const pool = poolsOf({ p: { addresses, avoidBuggyIPs } }).get("p")
-    const { ipv4, ipv6 } = capacityOf(pool ?? { blocks: [], avoidBuggyIPs })
+    const { ipv4, ipv6 } = countPoolCapacity(pool ?? { blocks: [], avoidBuggyIPs })
     t.is(ipv6 > 0n ? ipv6 : ipv4, want)
   })
 
@@ -462,7 +462,7 @@ for (const [what, facts, want] of [
   ],
   [
     "another type with a leftover condition",
-    { type: "NodePort", conditions: { [addressAssigned]: { status: "True", reason: "x", message: "" } } },
+    { type: "NodePort", conditions: { [addressAssignedConditionType]: { status: "True", reason: "x", message: "" } } },
     true,
   ],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, boolean])[])
@@ -560,7 +560,7 @@ for (const [what, pools, facts, want] of [
 ] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ServiceFacts>, readonly string[]])[])
   test(`log lines: ${what}`, (t) => {
     const { decision, reasons } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
-    const lines = logLinesOf(reasons, decision.events).map(({ level, message, fields }) =>
+    const lines = buildAllocationLogLines(reasons, decision.events).map(({ level, message, fields }) =>
       [level, message, ...Object.entries(fields).map(([name, value]) => `${name}=${String(value)}`)].join(" "),
     )
     t.deepEqual(lines, want)

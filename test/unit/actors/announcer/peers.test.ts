@@ -1,5 +1,5 @@
 import test from "ava"
-import { desiredPeers } from "../../../../actors/peers/sessions.ts"
+import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
 import { diffPeers } from "../../../../actors/peers/changes.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import type { Peer, PeerSession } from "../../../../config/snapshot.ts"
@@ -8,7 +8,7 @@ import type { DesiredPeer, SessionSettings } from "../../../../actors/session/me
 const session = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 const peer: Peer = { name: "p", nodeSelectors: [], session }
 const sessionsOf = (...peers: readonly Peer[]): SessionSettings[] =>
-  desiredPeers({ peers, labels: { rack: "a" }, drained: false }, "worker-1").map((one) => one.session)
+  selectDesiredPeers({ peers, labels: { rack: "a" }, drained: false }, "worker-1").map((one) => one.session)
 
 test("a session has its resolved secrets, and a fallback router ID for nodes without an IPv4 address", (t) => {
   const settings: PeerSession = { ...session, vrf: "red", passive: true }

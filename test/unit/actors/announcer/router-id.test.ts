@@ -1,5 +1,5 @@
 import test from "ava"
-import { routerIdOf } from "../../../../actors/peers/router-id.ts"
+import { deriveRouterId } from "../../../../actors/peers/router-id.ts"
 
 for (const [node, id] of [
   ["worker-1", "160.112.56.60"],
@@ -7,6 +7,6 @@ for (const [node, id] of [
   ["alpha", "106.57.224.208"],
 ] as const) {
   test(`${node}: the router ID is the same as in MetalLB`, (t) => {
-    t.is<string, string>(routerIdOf(node), id)
+    t.is<string, string>(deriveRouterId(node), id)
   })
 }

@@ -2,15 +2,15 @@ import test from "ava"
 import {
   checkEcho,
   buildDemuxTable,
-  type PacketInfo,
+  type BfdPacketInfo,
   demultiplex,
   type DemuxEntry,
 } from "../../../../actors/bfd/demultiplex.ts"
-import { bfdKey, type DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
+import { toBfdSessionKey, type DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
 import { selectHopMode } from "../../../../actors/bfd/hops.ts"
 import { BfdReceiver } from "../../../../actors/bfd/receiver.ts"
-import { maxBfdSessions, resolveBfdSession, sourcePortsOf } from "../../../../actors/bfd/settings.ts"
-import type { Packet } from "../../../../protocols/bfd/packet.ts"
+import { maxBfdSessions, resolveBfdSession, listSourcePorts } from "../../../../actors/bfd/settings.ts"
+import type { BfdPacket } from "../../../../protocols/bfd/packet.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
@@ -30,7 +30,7 @@ const directory = buildDemuxTable([
   target("link-local", { discriminator: 4, peer: "fe80::1", interface: "eth0" }),
   target("in red", { discriminator: 5, vrf: "red" }),
 ])
-const packet = (yourDiscriminator: number): Packet => ({
+const packet = (yourDiscriminator: number): BfdPacket => ({
   diagnostic: 0,
   state: "down",
   poll: false,
@@ -44,7 +44,7 @@ const packet = (yourDiscriminator: number): Packet => ({
   requiredMinRxUs: 50_000,
   requiredMinEchoRxUs: 0,
 })
-const envelope = (more: Partial<PacketInfo> = {}): PacketInfo => ({
+const envelope = (more: Partial<BfdPacketInfo> = {}): BfdPacketInfo => ({
   from: "192.0.2.1",
   to: "192.0.2.2",
   ttl: 255,
@@ -53,12 +53,12 @@ const envelope = (more: Partial<PacketInfo> = {}): PacketInfo => ({
   multihop: false,
   ...more,
 })
-const find = (discriminator: number, more: Partial<PacketInfo> = {}): string => {
+const find = (discriminator: number, more: Partial<BfdPacketInfo> = {}): string => {
   const found = demultiplex(directory, packet(discriminator), envelope(more))
   return typeof found === "string" ? found : found.owner
 }
 
-const rows: readonly (readonly [what: string, discriminator: number, more: Partial<PacketInfo>, owner: string])[] = [
+const rows: readonly (readonly [what: string, discriminator: number, more: Partial<BfdPacketInfo>, owner: string])[] = [
   ["RFC 5880 §6.3: by our discriminator, wherever it comes from", 1, { from: "203.0.113.9" }, "plain"],
   ["Down with the discriminator of an earlier session, by its source", 9, {}, "plain"],
   ["Down with an unknown discriminator and source", 9, { from: "203.0.113.9" }, "no-session"],
@@ -90,7 +90,7 @@ test("RFC 5880 §6.8.6: any other state with an unknown discriminator is discard
 test("RFC 5881 §4: source ports start at 49152 and are unique per session", (t) => {
   const seen = new Set<number>()
   for (let slot = 0; slot < maxBfdSessions; slot++) {
-    for (const port of sourcePortsOf(slot, slot * 7919)) {
+    for (const port of listSourcePorts(slot, slot * 7919)) {
       if (seen.has(port) || port < 49_152 || port > 65_535) t.fail(`${port}`)
       seen.add(port)
     }
@@ -144,11 +144,21 @@ test("Echo is disabled with a reason where it is not possible", (t) => {
 })
 
 test("one session has one key, however its addresses are written", (t) => {
-  t.is(bfdKey({ peer: "2001:DB8:0::1", multihop: false }), bfdKey({ peer: "2001:db8::1", multihop: false }))
-  t.not(bfdKey({ peer: "192.0.2.1", multihop: false }), bfdKey({ peer: "192.0.2.1", multihop: true }))
-  t.not(bfdKey({ peer: "192.0.2.1", multihop: false }), bfdKey({ peer: "192.0.2.1", multihop: false, vrf: "red" }))
+  t.is(
+    toBfdSessionKey({ peer: "2001:DB8:0::1", multihop: false }),
+    toBfdSessionKey({ peer: "2001:db8::1", multihop: false }),
+  )
+  t.not(toBfdSessionKey({ peer: "192.0.2.1", multihop: false }), toBfdSessionKey({ peer: "192.0.2.1", multihop: true }))
+  t.not(
+    toBfdSessionKey({ peer: "192.0.2.1", multihop: false }),
+    toBfdSessionKey({ peer: "192.0.2.1", multihop: false, vrf: "red" }),
+  )
   const either = { peer: "192.0.2.1", multihopOffLink: true } as const
-  t.is(bfdKey({ ...either, multihop: false }), bfdKey({ ...either, multihop: true }), "whatever it turns out to be")
+  t.is(
+    toBfdSessionKey({ ...either, multihop: false }),
+    toBfdSessionKey({ ...either, multihop: true }),
+    "whatever it turns out to be",
+  )
 })
 
 const links = [

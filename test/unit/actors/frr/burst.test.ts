@@ -2,7 +2,7 @@ import test from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
 import type { Feed, FeedListener } from "../../../../kubernetes/client/feed.ts"
-import { frrK8sHost } from "../../../../kubernetes/client/frr-k8s.ts"
+import { createFrrK8sHost } from "../../../../kubernetes/client/frr-k8s.ts"
 import { err, ok } from "../../../../common/result.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
@@ -36,7 +36,14 @@ function started() {
     stop: async () => undefined,
   })
   const cluster = { request } as unknown as Cluster
-  const host = frrK8sHost({ cluster, namespace: "metallb-system", nodeName: "node-a", feed, log: memoryLog(), time })
+  const host = createFrrK8sHost({
+    cluster,
+    namespace: "metallb-system",
+    nodeName: "node-a",
+    feed,
+    log: memoryLog(),
+    time,
+  })
   let services = 0
   const addService = () => {
     const prefixes = Array.from({ length: ++services }, (_, i) => `198.51.100.${i}/32`)

@@ -2,10 +2,10 @@ import { isDeepStrictEqual } from "node:util"
 import test from "ava"
 import { troupeAnnotations } from "../../../../config/annotations.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec } from "../../../../config/facts.ts"
-import { bgpAdvertisement } from "../../../../config/resources/bgp-advertisement.ts"
-import { bgpPeer } from "../../../../config/resources/bgp-peer.ts"
+import { bgpAdvertisementSchema } from "../../../../config/resources/bgp-advertisement.ts"
+import { bgpPeerSchema } from "../../../../config/resources/bgp-peer.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
-import { frrConfigurationSpec } from "../../../../protocols/frr/object.ts"
+import { toFrrConfigurationSpec } from "../../../../protocols/frr/object.ts"
 import { renderFrrConf } from "../../../../protocols/frr/text.ts"
 import { documented, write, writing } from "../../../support/interop/document.ts"
 import { put, speaker } from "../../../support/speaker/harness.ts"
@@ -101,7 +101,7 @@ test("docs/bgp.md lists the fields that each backend supports", async (t) => {
   const observers: readonly Observer[] = [
     await observe(native, () => [native.peers(), native.watched()]),
     await observe(frrSpeaker, () => renderFrrConf(frrSpeaker.frrHost.desired.at(-1) ?? nothing, options)),
-    await observe(frrK8s, () => frrConfigurationSpec(frrK8s.frrHost.desired.at(-1) ?? nothing, "node")),
+    await observe(frrK8s, () => toFrrConfigurationSpec(frrK8s.frrHost.desired.at(-1) ?? nothing, "node")),
   ]
 
   const cellOf = async (observer: Observer, without: Change, change: Change): Promise<string> => {
@@ -137,8 +137,8 @@ test("docs/bgp.md lists the fields that each backend supports", async (t) => {
 })
 
 test("every field is covered", (t) => {
-  t.deepEqual(Object.keys(peerFields), Object.keys(bgpPeer.properties ?? {}))
-  t.deepEqual(Object.keys(advertisementFields).sort(), Object.keys(bgpAdvertisement.properties ?? {}).sort())
+  t.deepEqual(Object.keys(peerFields), Object.keys(bgpPeerSchema.properties ?? {}))
+  t.deepEqual(Object.keys(advertisementFields).sort(), Object.keys(bgpAdvertisementSchema.properties ?? {}).sort())
   const shown = Object.keys(annotations).map((name) => name.replace("…", ""))
   const own = Object.keys({ ...troupeAnnotations.BGPPeer, ...troupeAnnotations.BGPAdvertisement })
   t.deepEqual(

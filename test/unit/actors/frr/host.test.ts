@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import type { FrrStatus } from "../../../../config/frr-host.ts"
-import { objectAt } from "../../../../kubernetes/client/json.ts"
+import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
@@ -30,7 +30,7 @@ async function frrK8s(t: ExecutionContext, { installed = true } = {}) {
   const find = (name = "metallb-node-a") =>
     server.objects.list(group, "FRRConfiguration", ours).find((one) => one.metadata.name === name)
   const asns = () =>
-    find() && (objectAt(find(), "spec", "bgp")["routers"] as { asn: number }[] | undefined)?.map(({ asn }) => asn)
+    find() && (getObjectAt(find(), "spec", "bgp")["routers"] as { asn: number }[] | undefined)?.map(({ asn }) => asn)
   return { ...cluster, install, start, find, asns }
 }
 

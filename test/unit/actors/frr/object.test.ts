@@ -1,10 +1,10 @@
 import test from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
-import { frrConfigurationSpec } from "../../../../protocols/frr/object.ts"
+import { toFrrConfigurationSpec } from "../../../../protocols/frr/object.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 
-const specOf = (...peers: DesiredPeer[]) => frrConfigurationSpec(buildFrrConfiguration(peers).configuration, "node-a")
+const specOf = (...peers: DesiredPeer[]) => toFrrConfigurationSpec(buildFrrConfiguration(peers).configuration, "node-a")
 const nodeSelector = { matchLabels: { "kubernetes.io/hostname": "node-a" } }
 
 test("one neighbour and one Service give the same object as MetalLB", (t) => {

@@ -3,7 +3,7 @@ import type { SpeakerConfig } from "../../../../actors/speaker.ts"
 import type { SecretAccess } from "../../../../actors/peers/sessions.ts"
 import type { BGPPeerSpec } from "../../../../config/facts.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
-import { frrConfigurationSpec } from "../../../../protocols/frr/object.ts"
+import { toFrrConfigurationSpec } from "../../../../protocols/frr/object.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { put } from "../../../support/speaker/harness.ts"
 import { speakerWithFrr } from "./speaker.ts"
@@ -13,7 +13,7 @@ async function started(t: ExecutionContext, frr: SpeakerConfig["frr"] = { mode: 
   t.teardown(() => it.system.stop())
   const { frrHost } = it
   const neighbours = () =>
-    frrConfigurationSpec(frrHost.desired.at(-1) ?? { routers: [], bfdProfiles: [] }, "charlie").bgp.routers?.flatMap(
+    toFrrConfigurationSpec(frrHost.desired.at(-1) ?? { routers: [], bfdProfiles: [] }, "charlie").bgp.routers?.flatMap(
       (router) => router.neighbors,
     ) ?? []
   return { ...it, neighbours }

@@ -2,7 +2,7 @@ import test from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { historyActor, historyRef } from "../../../../actors/history/history.ts"
 import type { HistoryCommand, HistoryPage } from "../../../../actors/history/messages.ts"
-import { describeEntry } from "../../../../actors/history/describe.ts"
+import { describeHistoryEntry } from "../../../../actors/history/describe.ts"
 import type { SessionReport } from "../../../../actors/session/messages.ts"
 import { poolNamed } from "../../../support/configuration.ts"
 import { plain, put, speaker } from "../../../support/speaker/harness.ts"
@@ -41,7 +41,7 @@ test("a speaker's events are described in order", async (t) => {
     await it.quiet()
     const page = await reply
     if (!page.ok) throw new Error(page.error.kind)
-    return page.value.lines.map((line) => describeEntry(JSON.parse(line) as HistoryEntry))
+    return page.value.lines.map((line) => describeHistoryEntry(JSON.parse(line) as HistoryEntry))
   }
 
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))

@@ -1,9 +1,9 @@
 import fs from "node:fs"
 import test from "ava"
-import { EntryList } from "../../../../actors/history/entry-list.ts"
+import { HistoryBuffer } from "../../../../actors/history/entry-list.ts"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import type { RecordedFact } from "../../../../actors/history/facts.ts"
-import { replay } from "../../../../actors/history/replay.ts"
+import { replayDecisions } from "../../../../actors/history/replay.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
 import { runScenario } from "../../../support/simulated/run.ts"
@@ -23,7 +23,7 @@ async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
 
 /** Returns the lines that a small history keeps. */
 function newest(own: Disk): readonly (HistoryEntry | RecordedFact)[] {
-  const list = new EntryList(20, "a")
+  const list = new HistoryBuffer(20, "a")
   for (const one of own.recorded()) list.add(one)
   return list.read({ subjects: [], facts: true }).lines.map((line) => JSON.parse(line) as HistoryEntry | RecordedFact)
 }
@@ -35,10 +35,10 @@ test("the decisions of simulated speakers replay with the same results", async (
   let same = 0
   for (const seed of seeds) {
     for (const [host, own] of await recorded(seed)) {
-      const again = replay(own.recorded())
+      const again = replayDecisions(own.recorded())
       t.deepEqual([again.differences, again.unknown], [[], 0], `seed ${seed}, ${host}`)
       same += again.same
-      t.deepEqual(replay(newest(own)).differences, [], `seed ${seed}, ${host}, without what is long ago`)
+      t.deepEqual(replayDecisions(newest(own)).differences, [], `seed ${seed}, ${host}, without what is long ago`)
     }
   }
   t.log(`${same} decisions`)

@@ -5,9 +5,9 @@ import test, { type ExecutionContext } from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { historyActor, historyMailbox, historyRef } from "../../../../actors/history/history.ts"
 import type { HistoryCommand, HistoryMetrics, HistoryPage } from "../../../../actors/history/messages.ts"
-import { EntryFiles } from "../../../../daemon/history-files.ts"
+import { HistoryFileWriter } from "../../../../daemon/history-files.ts"
 import { until } from "../../../../lab/wait.ts"
-import { realEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { startSystem } from "../../../../supervision/system.ts"
 import { service } from "../../../support/announcer/facts.ts"
@@ -25,8 +25,8 @@ const answerWithinMs = 60_000
 
 /** Starts the history of one process. */
 function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
-  const system = startSystem({ name: "history", environment: realEnvironment(), log: silent })
-  const files = new EntryFiles(file, maxEntries * 400, silent)
+  const system = startSystem({ name: "history", environment: createRealEnvironment(), log: silent })
+  const files = new HistoryFileWriter(file, maxEntries * 400, silent)
   t.teardown(async () => {
     await system.stop()
     // Otherwise a file may be written while the directory is being removed.
@@ -147,7 +147,7 @@ test("repeated restarts in a large cluster lose neither active nor recent entrie
 
 test("all initial lines of a new file are written, regardless of their number", async (t) => {
   const file = `${directory(t)}/controller.jsonl`
-  const files = new EntryFiles(file, 1000, silent)
+  const files = new HistoryFileWriter(file, 1000, silent)
   files.append(["old"])
   files.rotate(Array.from({ length: 100_000 }, (_, i) => `${i} ${"x".repeat(50)}`))
   await files.flush()

@@ -1,6 +1,12 @@
 import test from "ava"
-import { addAnnouncements, type Bursts, updateBursts, nextInMs, takeDue } from "../../../../actors/layer2/bursts.ts"
-import { FrameCounter, mergeReports, noCounts, FrameTotals } from "../../../../actors/layer2/counts.ts"
+import {
+  addAnnouncements,
+  type AnnouncementBursts,
+  updateBursts,
+  getNextBurstDelayMs,
+  takeDueAnnouncements,
+} from "../../../../actors/layer2/bursts.ts"
+import { FrameCounter, mergeFrameReports, noFrameCounts, FrameTotals } from "../../../../actors/layer2/counts.ts"
 import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/arp/frames.ts"
@@ -9,14 +15,19 @@ const [a, b] = [ip("192.0.2.1"), ip("192.0.2.2")]
 const set = (...ips: readonly Ip[]): ReadonlySet<Ip> => new Set(ips)
 
 /** Returns the virtual times at which each address was announced. */
-function run(bursts: Bursts, fromMs: number, untilMs: number, repeatMs?: number): [string[], Bursts] {
+function run(
+  bursts: AnnouncementBursts,
+  fromMs: number,
+  untilMs: number,
+  repeatMs?: number,
+): [string[], AnnouncementBursts] {
   const sent: string[] = []
   let [now, rest] = [fromMs, bursts]
   for (;;) {
-    const waitMs = nextInMs(rest, now)
+    const waitMs = getNextBurstDelayMs(rest, now)
     if (waitMs === undefined || now + waitMs > untilMs) return [sent, rest]
     now += waitMs
-    const taken = takeDue(rest, now, repeatMs)
+    const taken = takeDueAnnouncements(rest, now, repeatMs)
     rest = taken.bursts
     for (const ip of taken.due) sent.push(`${now} ${ip}`)
   }
@@ -53,7 +64,7 @@ test("a removed address is no longer announced, and starts a new burst when it r
 test("a thousand new addresses are announced in batches, five times each", (t) => {
   const many = new Set(Array.from({ length: 1000 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
   const bursts = updateBursts(new Map(), set(), many, 0)
-  t.is(takeDue(bursts, 0).due.length, 64)
+  t.is(takeDueAnnouncements(bursts, 0).due.length, 64)
   t.is(run(bursts, 0, 60_000)[0].length, 5000)
 })
 
@@ -77,11 +88,11 @@ test("counts are taken once, and the next count triggers the callback", (t) => {
   ledger.add("responsesSent", a)
   t.is(started, 1)
   const totals = new FrameTotals(new Map())
-  totals.add(ledger.take() ?? noCounts)
+  totals.add(ledger.take() ?? noFrameCounts)
   t.is(ledger.take(), undefined)
   ledger.add("responsesSent", a)
   t.is(started, 2)
-  totals.add(ledger.take() ?? noCounts)
+  totals.add(ledger.take() ?? noFrameCounts)
   t.deepEqual(totals.report("all"), {
     requestsReceived: { [a]: 2 },
     responsesSent: { [a]: 2 },
@@ -97,10 +108,10 @@ test("above the limit, removed addresses are evicted and announced ones are kept
   for (let i = 0; i < 5000; i++) {
     const ledger = new FrameCounter(() => {})
     ledger.add("gratuitousSent", ip(`10.0.${i >> 8}.${i & 255}`))
-    all.add(ledger.take() ?? noCounts)
+    all.add(ledger.take() ?? noFrameCounts)
     const changes = all.report("changes")
     reported += Object.keys(changes.gratuitousSent).length
-    merged = mergeReports(merged, { kind: "layer2-report", interfaces: [], ...changes })
+    merged = mergeFrameReports(merged, { kind: "layer2-report", interfaces: [], ...changes })
   }
   t.true(reported < 10_000, "reports list only the changed totals")
   t.deepEqual(merged?.gratuitousSent, all.report("all").gratuitousSent)

@@ -2,11 +2,11 @@
 import test from "ava"
 import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Command, Layer2Report, Layer2Table } from "../../../../actors/layer2/messages.ts"
-import { arpFrame, decodeArp, operations } from "../../../../protocols/arp/packet.ts"
+import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
 import { broadcastMac, formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
-import { refTo, startSystem } from "../../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../../supervision/system.ts"
 import type { PacketPort, PacketSocket, Environment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 import { ip, mac } from "../../../support/arp/frames.ts"
@@ -57,7 +57,7 @@ function setUp(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})
       return undefined
     },
     receive(state, message, context) {
-      if (message.kind === "table") context.send(refTo<Layer2Command>("/speaker/layer2"), message)
+      if (message.kind === "table") context.send(createActorRef<Layer2Command>("/speaker/layer2"), message)
       else reports.push({ atMs: sim.nowMs(), report: message })
       return state
     },
@@ -69,7 +69,7 @@ function setUp(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})
   const sendRequest = (address = vip) => {
     const sender = { senderMac: client.mac, senderIp: ip("10.0.0.2"), targetMac: new Uint8Array(6) }
     client.socket.send(
-      arpFrame(broadcastMac, client.mac, { operation: operations.request, ...sender, targetIp: ip(address) }),
+      buildArpFrame(broadcastMac, client.mac, { operation: arpOperations.request, ...sender, targetIp: ip(address) }),
     )
   }
   return {
@@ -78,7 +78,7 @@ function setUp(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})
     seen,
     reports,
     sendRequest,
-    table: (entries) => system.send(refTo<Layer2Command>("/speaker"), fullTable(entries)),
+    table: (entries) => system.send(createActorRef<Layer2Command>("/speaker"), fullTable(entries)),
     kill: (path) => system.kill(path),
     async answered(address = vip) {
       const from = seen.length
@@ -125,7 +125,7 @@ test("announcements come at 0, 1.1, 2.2, 3.3 and 4.4 seconds, a request and a re
     bursts.toSorted((a, b) => a - b),
     [0, 0, 1.1, 1.1, 2.2, 2.2, 3.3, 3.3, 4.4, 4.4],
   )
-  t.is(s.seen.filter(({ operation }) => operation === operations.request).length, 5)
+  t.is(s.seen.filter(({ operation }) => operation === arpOperations.request).length, 5)
   t.deepEqual([...new Set(s.seen.map(({ senderMac }) => senderMac))], [formatMac(mac("02:00:00:00:00:01"))])
 })
 

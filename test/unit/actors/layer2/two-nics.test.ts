@@ -3,11 +3,11 @@ import test from "ava"
 import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Address, Layer2Command } from "../../../../actors/layer2/messages.ts"
 import type { SubscribeKeys } from "../../../../cluster/messages.ts"
-import { gratuitousFrames } from "../../../../protocols/arp/gratuitous.ts"
+import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { unsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
+import { buildUnsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
-import { refTo, startSystem } from "../../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../../supervision/system.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 import { fullTable } from "../../../support/speaker/tables.ts"
@@ -32,10 +32,16 @@ function setUp(isBond = false) {
   system.spawn({ id: "layer2", actor: layer2Actor, config: {} })
   const table = (ips: readonly string[], role: Layer2Address["role"] = "own") =>
     system.send(
-      refTo<Layer2Command>("/layer2"),
+      createActorRef<Layer2Command>("/layer2"),
       fullTable(
         ips.map((ip) => ({ ip, role, interfaces: "all" })),
-        { self: "a", liveness: true, conflictPolicy: "cease", members: [], gossip: refTo<SubscribeKeys>("/gossip") },
+        {
+          self: "a",
+          liveness: true,
+          conflictPolicy: "cease",
+          members: [],
+          gossip: createActorRef<SubscribeKeys>("/gossip"),
+        },
       ),
     )
   const logged = (text: string) => log.lines.filter(({ message }) => message.startsWith(text))
@@ -65,8 +71,8 @@ test("a NIC does not mistake the node's other NIC for the next leader", async (t
 })
 
 for (const [family, address, announce] of [
-  ["IPv4", ip(vip), gratuitousFrames],
-  ["IPv6", ip("2001:db8::100"), (mac, target) => [unsolicitedFrame(mac, target)]],
+  ["IPv4", ip(vip), buildGratuitousArpFrames],
+  ["IPv6", ip("2001:db8::100"), (mac, target) => [buildUnsolicitedFrame(mac, target)]],
 ] satisfies [string, Ip, (mac: Uint8Array, ip: Ip) => readonly Uint8Array[]][])
   test(`${family}: an announcement with the MAC of a bond's port, as in balance-alb, is no address conflict`, async (t) => {
     const { sim, table, logged, packets, links } = setUp(true)

@@ -1,8 +1,8 @@
 // The layer 2 thread records recent requesters. Those outside the cluster are clients.
 import test from "ava"
-import { clientsAmong } from "../../../../actors/probe/arrivals.ts"
+import { filterClients } from "../../../../actors/probe/arrivals.ts"
 import { listRequesters } from "../../../../actors/layer2/requesters.ts"
-import { type FrameCounts, FrameCounter, noCounts, FrameTotals } from "../../../../actors/layer2/counts.ts"
+import { type FrameCounts, FrameCounter, noFrameCounts, FrameTotals } from "../../../../actors/layer2/counts.ts"
 import { countRequests } from "../../../../actors/layer2/request-counts.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
@@ -17,7 +17,7 @@ function after(known: FrameCounts, requests: readonly (readonly [from: string, a
     ledger.add("requestsReceived", web)
     ledger.addRequester(web, from as Ip, () => ({ ip: from as Ip, mac: macOf(Number(from.split(".")[3])), atMs }))
   }
-  return sum(known, ledger.take() ?? noCounts)
+  return sum(known, ledger.take() ?? noFrameCounts)
 }
 
 function sum(...counts: readonly FrameCounts[]): FrameCounts {
@@ -27,7 +27,7 @@ function sum(...counts: readonly FrameCounts[]): FrameCounts {
 }
 
 test("only the latest requesters are kept", (t) => {
-  const first = after(noCounts, [
+  const first = after(noFrameCounts, [
     ["192.0.2.50", 1_000],
     ["192.0.2.51", 1_500],
   ])
@@ -39,7 +39,7 @@ test("only the latest requesters are kept", (t) => {
       ["192.0.2.50", 1_000],
     ],
   )
-  t.is(after(noCounts, [["::", 1_000]]).requesters.size, 0, "a host that checks its own new address is no client")
+  t.is(after(noFrameCounts, [["::", 1_000]]).requesters.size, 0, "a host that checks its own new address is no client")
   const flood = Array.from({ length: 5_000 }, (_, i) => [`198.18.${i >> 8}.${i & 255}`, 5_000] as const)
   t.is(after(again, flood).requesters.get(web)?.length, 8)
   t.deepEqual(listRequesters(again.requesters, [ip("192.0.2.201")], 4_000), [])
@@ -51,9 +51,9 @@ test("requests for `troupe diagnose` are counted for each sender, and none is fo
     ledger.add("requestsReceived", web)
     const one = { ip: web, mac: macOf(from), interface: "eth0", byBroadcast: 1, unicastToThisNode: 0, answered: 1 }
     for (let i = 0; i < times; i++) ledger.addProbe({ ...one, atMs: 1_000 })
-    return sum(known, ledger.take() ?? noCounts)
+    return sum(known, ledger.take() ?? noFrameCounts)
   }
-  const counts = addRequests(addRequests(addRequests(noCounts, 11, 200), 12, 3), 11, 200)
+  const counts = addRequests(addRequests(addRequests(noFrameCounts, 11, 200), 12, 3), 11, 200)
   const [received] = countRequests(counts, [web], 500_000)
   t.deepEqual(
     received?.probes.map(({ mac, byBroadcast, repliesSent }) => [mac, byBroadcast, repliesSent]),
@@ -80,7 +80,7 @@ test("nodes are excluded from the clients by address and by MAC", (t) => {
     requester("192.0.2.11", 11, 100),
     requester("10.9.0.12", 12, 100),
   ]
-  t.deepEqual(clientsAmong(requesters, members, nodes), [
+  t.deepEqual(filterClients(requesters, members, nodes), [
     { address: web, client: "192.0.2.50", lastAgoMs: 2_000 },
     { address: web, client: "192.0.2.51", lastAgoMs: 9_000 },
   ])

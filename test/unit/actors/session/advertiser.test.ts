@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import { advertiserActor } from "../../../../actors/session/advertiser.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import { realEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { startSystem } from "../../../../supervision/system.ts"
 import type { Network } from "../../../../supervision/environment.ts"
 import { type LogLine, startSpeaker, until } from "../../../support/session/system.ts"
@@ -22,7 +22,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], r
     (level: LogLine["level"]) =>
     (message: string, fields: Readonly<Record<string, unknown>> = {}): void =>
       void lines.push({ level, message, fields })
-  const environment = realEnvironment({
+  const environment = createRealEnvironment({
     clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
     timers: {
       after(delayMs, run) {

@@ -9,7 +9,7 @@ import type {
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import type { ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
 import { connectTcp } from "../../../../supervision/real-tcp.ts"
-import { refTo } from "../../../../supervision/system.ts"
+import { createActorRef } from "../../../../supervision/system.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
@@ -69,7 +69,7 @@ test.serial(
     const speaker = startSpeaker()
     const queryRoutes = (name: string) =>
       speaker.system.ask<BgpCommand, RoutesReport>(
-        refTo("/speaker/bgp"),
+        createActorRef("/speaker/bgp"),
         (replyTo) => ({ kind: "routes", name, replyTo }),
         5_000,
       )

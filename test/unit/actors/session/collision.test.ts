@@ -3,7 +3,7 @@ import net from "node:net"
 import type { DesiredPeer, SessionSettings } from "../../../../actors/session/messages.ts"
 import { takeFrames } from "../../../../protocols/bgp/framing.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { buildOpen, plainOffer } from "../../../../protocols/bgp/open.ts"
+import { buildOpen, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
 import { decode, encode, type Message, type ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
@@ -44,7 +44,7 @@ function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Ca
 }
 
 const keepalive = { kind: "keepalive" } as const
-const open = (asn = 64513) => buildOpen(asn, 90, "192.0.2.200" as Ip, plainOffer)
+const open = (asn = 64513) => buildOpen(asn, 90, "192.0.2.200" as Ip, defaultCapabilityOffer)
 const has = (messages: readonly ReceivedMessage[], kind: ReceivedMessage["kind"]): boolean =>
   messages.some((one) => one.kind === kind)
 const summarize = (messages: readonly ReceivedMessage[]): string[] =>
@@ -215,7 +215,7 @@ function connectFrom(
 ): { routes: number; readonly refused: string[] } {
   const seen = { routes: 0, refused: [] as string[] }
   const restart = { seconds: 120, restarting: true }
-  const offer = gracefulRestart ? { ...plainOffer, gracefulRestart: restart } : plainOffer
+  const offer = gracefulRestart ? { ...defaultCapabilityOffer, gracefulRestart: restart } : defaultCapabilityOffer
   let rest: Uint8Array = new Uint8Array(0)
   const send = (message: Message): void => void tcp.send(encode(message, { fourOctet: true }))
   const tcp = environment.network.connectTcp(

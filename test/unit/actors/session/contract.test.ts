@@ -1,7 +1,7 @@
 import type { ExecutionContext } from "ava"
 import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
-import { isObject, type JsonObject, listOf, objectAt, textsOf } from "../../../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asStringArray } from "../../../../kubernetes/client/json.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { frrK8sDefinitions } from "../../../support/frr/kinds.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -37,13 +37,13 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
   const nodeName = "node-a"
   const routers = (): readonly JsonObject[] => {
     const [configuration] = server.objects.list(group, "FRRConfiguration", ours)
-    return listOf(objectAt(configuration, "spec", "bgp")["routers"]).filter(isObject)
+    return asArray(getObjectAt(configuration, "spec", "bgp")["routers"]).filter(isObject)
   }
-  const routes = () => routers().flatMap((router) => textsOf(router["prefixes"]))
+  const routes = () => routers().flatMap((router) => asStringArray(router["prefixes"]))
   let lost = false
   let output = ""
   const standIn = setInterval(() => {
-    const peers = routers().flatMap((router) => listOf(router["neighbors"]).map((one) => objectAt(one)["address"]))
+    const peers = routers().flatMap((router) => asArray(router["neighbors"]).map((one) => getObjectAt(one)["address"]))
     const bgpStatus = lost ? "Active" : "Established"
     const now = JSON.stringify([peers, routes(), bgpStatus])
     if (now === output) return

@@ -3,12 +3,12 @@ import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import {
   diffKernelState,
   type PeerImports,
-  planKernel,
+  planKernelRoutes,
   type NextHopResolver,
 } from "../../../../actors/session/kernel-plan.ts"
-import { endOfRib, type Update } from "../../../../protocols/bgp/update.ts"
-import { buildOpen, plainOffer } from "../../../../protocols/bgp/open.ts"
-import type { InRoute } from "../../../../protocols/bgp/rib-in.ts"
+import { buildEndOfRib, type Update } from "../../../../protocols/bgp/update.ts"
+import { buildOpen, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
+import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import type { KernelRoute, KernelRule, RoutingChange, RoutingPort } from "../../../../supervision/environment.ts"
@@ -20,7 +20,7 @@ const prefix = (text: string): Prefix => {
   if (parsed === undefined) throw new Error(text)
   return parsed
 }
-const route = (text: string, nextHop: string, more: Partial<InRoute> = {}): InRoute => ({
+const route = (text: string, nextHop: string, more: Partial<ReceivedRoute> = {}): ReceivedRoute => ({
   prefix: prefix(text),
   nextHop: nextHop as Ip,
   asPath: [],
@@ -29,7 +29,7 @@ const route = (text: string, nextHop: string, more: Partial<InRoute> = {}): InRo
   localPref: 100,
   ...more,
 })
-const from = (peer: string, ...routes: InRoute[]): PeerImports => ({
+const from = (peer: string, ...routes: ReceivedRoute[]): PeerImports => ({
   peer,
   table: 1,
   external: true,
@@ -42,7 +42,7 @@ const onLink: NextHopResolver = (gateway) =>
     : { ok: false, error: `no way to ${gateway}` }
 
 test("the best reachable route wins, equal routes use ECMP without duplicates, and tables are separate", (t) => {
-  const plan = planKernel(
+  const plan = planKernelRoutes(
     [
       from("a", route("10.0.0.0/8", "192.0.2.1"), route("10.1.0.0/16", "192.0.2.1")),
       from("b", route("10.0.0.0/8", "192.0.2.2"), route("10.1.0.0/16", "203.0.113.9", { localPref: 900 })),
@@ -68,7 +68,7 @@ test("the best reachable route wins, equal routes use ECMP without duplicates, a
 test("the fewest rules cover the addresses, up to the limit", (t) => {
   const hosts = (count: number, step: number): string[] =>
     Array.from({ length: count }, (_, i) => `10.${(i * step) >> 16}.${((i * step) >> 8) & 255}.${(i * step) & 255}/32`)
-  const rules = (...prefixes: string[]) => planKernel([], [{ table: 7, prefixes }], onLink)
+  const rules = (...prefixes: string[]) => planKernelRoutes([], [{ table: 7, prefixes }], onLink)
   t.deepEqual(
     [...rules(...hosts(256, 1), "2001:db8::1/128").rules.values()],
     [
@@ -76,7 +76,7 @@ test("the fewest rules cover the addresses, up to the limit", (t) => {
       { from: "2001:db8::1/128", table: 7, priority: 17_900 },
     ],
   )
-  const pods = planKernel([], [{ table: 7, prefixes: ["192.0.2.1/32"], sources: ["10.244.1.0/24"] }], onLink)
+  const pods = planKernelRoutes([], [{ table: 7, prefixes: ["192.0.2.1/32"], sources: ["10.244.1.0/24"] }], onLink)
   t.deepEqual(
     [...pods.rules.values()],
     [
@@ -156,10 +156,10 @@ async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
   const fake = await startFakePeer({
     answer(message, connection: FakeConnection) {
       if (message.kind === "open") {
-        connection.send(buildOpen(64513, 90, "192.0.2.200" as Ip, { ...plainOffer, routeRefresh: true }))
+        connection.send(buildOpen(64513, 90, "192.0.2.200" as Ip, { ...defaultCapabilityOffer, routeRefresh: true }))
         connection.send({ kind: "keepalive" })
         connection.send(announce(...first))
-        connection.send(endOfRib("ipv4"))
+        connection.send(buildEndOfRib("ipv4"))
       }
     },
   })

@@ -3,7 +3,7 @@ import type { BgpCommand, RoutesReport } from "../../../../actors/session/messag
 import { selectNextHops } from "../../../../actors/session/next-hops.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
-import { refTo } from "../../../../supervision/system.ts"
+import { createActorRef } from "../../../../supervision/system.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import { startRouter } from "../../../support/session/simulated-router.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
@@ -114,7 +114,7 @@ test("routes are sent with an IPv6 address that is added or replaced later", asy
 
   const nextHop = async () => {
     const response = speaker.system.ask<BgpCommand, RoutesReport>(
-      refTo("/speaker/bgp"),
+      createActorRef("/speaker/bgp"),
       (replyTo) => ({ kind: "routes", name: "a", replyTo }),
       1_000,
     )

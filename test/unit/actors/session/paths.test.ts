@@ -1,8 +1,8 @@
 import test from "ava"
 import type { BgpCommand, DesiredPeer, BfdPathState } from "../../../../actors/session/messages.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { plainOffer } from "../../../../protocols/bgp/open.ts"
-import { refTo } from "../../../../supervision/system.ts"
+import { defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
+import { createActorRef } from "../../../../supervision/system.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
@@ -12,7 +12,7 @@ const peer = (name: string, { port }: FakePeer, settings: Partial<DesiredPeer["s
   routes: [{ localPref: 0, communities: [], prefixes: ["10.0.0.1/32"] }],
 })
 const sendPaths = ({ system }: Speaker, paths: Readonly<Record<string, BfdPathState>>): void =>
-  system.send(refTo<BgpCommand>("/speaker/bgp"), { kind: "paths", paths })
+  system.send(createActorRef<BgpCommand>("/speaker/bgp"), { kind: "paths", paths })
 const notifications = ({ connections }: FakePeer): string[] =>
   connections.flatMap(({ messages }) =>
     messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : [])),
@@ -88,7 +88,7 @@ test.serial("BFD Up ends the wait for the next connection attempt", async (t) =>
 })
 
 test.serial("a peer that keeps routes after a NOTIFICATION gets a Hard Reset (RFC 8538)", async (t) => {
-  const offer = { ...plainOffer, gracefulRestart: { seconds: 60, restarting: false } }
+  const offer = { ...defaultCapabilityOffer, gracefulRestart: { seconds: 60, restarting: false } }
   const fake = await startFakePeer({ offer })
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, { gracefulRestart: { seconds: 120 } }))

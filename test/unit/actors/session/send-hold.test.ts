@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from "ava"
 import { openConnection } from "../../../../actors/session/connection.ts"
 import { createMessageCounters } from "../../../../actors/session/counters.ts"
 import type { Event } from "../../../../protocols/bgp/session.ts"
-import { realEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { until } from "../../../support/session/system.ts"
 
@@ -18,7 +18,7 @@ async function withFullBuffer(t: ExecutionContext) {
   const simulator = simulate(1)
   const seen = { events: [] as Event[], drained: false, gone: false }
   const connection = openConnection(
-    realEnvironment({ timers: simulator.environment("node").timers }),
+    createRealEnvironment({ timers: simulator.environment("node").timers }),
     { address, port, timeoutMs: 30_000 },
     { counters: createMessageCounters(), keepUpdates: false },
     {

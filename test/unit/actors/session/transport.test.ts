@@ -1,6 +1,6 @@
 import test from "ava"
 import type { SessionSettings } from "../../../../actors/session/messages.ts"
-import { defaultRetry, resolveBgpSession } from "../../../../actors/session/settings.ts"
+import { defaultConnectBackoff, resolveBgpSession } from "../../../../actors/session/settings.ts"
 import type { Network } from "../../../../supervision/environment.ts"
 
 const able = { tcpMd5: true, tcpRouting: true } as Network
@@ -8,9 +8,9 @@ const unable = {} as Network
 const settings: SessionSettings = { myASN: 64512, peerASN: 64513, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 
 const plan = (more: Partial<SessionSettings>, network = able) =>
-  resolveBgpSession({ ...settings, ...more }, defaultRetry, network)
+  resolveBgpSession({ ...settings, ...more }, defaultConnectBackoff, network)
 const target = { address: "192.0.2.1", port: 179, timeoutMs: 10_000 }
-const session = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: defaultRetry }
+const session = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: defaultConnectBackoff }
 
 for (const [more, want] of [
   // The system's TTL applies regardless of `ebgpMultiHop`.

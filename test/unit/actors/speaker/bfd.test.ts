@@ -1,9 +1,9 @@
 import test from "ava"
-import { bfdKey, type BfdSessionId, type BfdSessionReport } from "../../../../actors/bfd/messages.ts"
+import { toBfdSessionKey, type BfdSessionId, type BfdSessionReport } from "../../../../actors/bfd/messages.ts"
 import type { BgpReport, SessionReport } from "../../../../actors/session/messages.ts"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
 import { scrape } from "../../../../daemon/metrics/metrics.ts"
-import { speakerMetrics } from "../../../../daemon/metrics/speaker.ts"
+import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { plain, put, speaker } from "../../../support/speaker/harness.ts"
 
@@ -31,7 +31,7 @@ const farId: BfdSessionId = { peer: "10.9.0.1", local: "10.0.0.3", multihop: tru
 
 const report = (id: BfdSessionId, state: "up" | "down", pathLosses: number): BfdSessionReport => ({
   ...id,
-  key: bfdKey(id),
+  key: toBfdSessionKey(id),
   state,
   sinceMs: 0,
   diagnostic: "no diagnostic",
@@ -176,7 +176,7 @@ test("status and metrics have the sessions under MetalLB's names", async (t) => 
     ],
   )
   const metrics = await it.metrics()
-  const lines = (await scrape((to) => speakerMetrics(to, metrics))).split("\n")
+  const lines = (await scrape((to) => exportSpeakerMetrics(to, metrics))).split("\n")
   for (const line of [
     'metallb_bfd_session_up{peer="10.0.0.254",vrf="default"} 1',
     'metallb_bfd_session_up{peer="10.0.0.254",vrf="red"} 0',

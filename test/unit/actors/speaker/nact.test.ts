@@ -1,7 +1,7 @@
 import test from "ava"
 import { dispatch, query, type Ref, spawn, stop } from "nact"
 import type { SpeakerStatus } from "../../../../actors/announcer/messages.ts"
-import { refTo } from "../../../../supervision/system.ts"
+import { createActorRef } from "../../../../supervision/system.ts"
 import { put, speaker } from "../../../support/speaker/harness.ts"
 
 type StatusMessage = { readonly kind: "status"; readonly replyTo: Ref<SpeakerStatus> }
@@ -10,7 +10,7 @@ test("nact's own functions can query, stop and extend a speaker's actor tree", a
   const it = await speaker()
   await it.change((cluster) => put(cluster, "web", "192.0.2.10"))
   await it.members("alpha", "bravo", "charlie")
-  const root = it.system.nactRef(refTo<StatusMessage>("/speaker"))
+  const root = it.system.nactRef(createActorRef<StatusMessage>("/speaker"))
   const services = async () => {
     const status = await query(
       root,
@@ -22,7 +22,7 @@ test("nact's own functions can query, stop and extend a speaker's actor tree", a
   t.deepEqual(await services(), ["default/web"])
 
   t.deepEqual(it.addresses(), ["192.0.2.10"])
-  stop(it.system.nactRef(refTo("/speaker/announcer")))
+  stop(it.system.nactRef(createActorRef("/speaker/announcer")))
   await it.pass(1000)
   t.is(it.system.counters().restarts, 1)
   t.deepEqual(it.addresses(), ["192.0.2.10"])

@@ -1,6 +1,6 @@
 // The condition of a Service without a BGP session. Runs a speaker and the controller's condition writer.
 import test from "ava"
-import { reachable } from "../../../../decisions/service-conditions.ts"
+import { reachableCondition } from "../../../../decisions/service-conditions.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import type { BGPPeerSpec } from "../../../../config/facts.ts"
 import { endpoints, node } from "../../../support/announcer/facts.ts"
@@ -41,8 +41,9 @@ async function cluster(peer: Partial<BGPPeerSpec> = {}) {
       })
       await it.pass(5_000)
     },
-    condition: () => it.cluster.services.get(key)?.conditions?.[reachable.type],
-    events: () => it.cluster.events.filter(({ reason }) => reason === reachable.event).map(({ message }) => message),
+    condition: () => it.cluster.services.get(key)?.conditions?.[reachableCondition.type],
+    events: () =>
+      it.cluster.events.filter(({ reason }) => reason === reachableCondition.event).map(({ message }) => message),
   }
 }
 

@@ -6,7 +6,7 @@ import type { GossipCommand } from "../../../../cluster/messages.ts"
 import { KeyRotation } from "../../../../daemon/keyring.ts"
 import type { Actor, Log, ThreadEntry } from "../../../../supervision/actor.ts"
 import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
-import { refTo, startSystem, type System } from "../../../../supervision/system.ts"
+import { createActorRef, startSystem, type System } from "../../../../supervision/system.ts"
 import { node } from "../../../support/announcer/facts.ts"
 import { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { plain, pods, put } from "../../../support/speaker/harness.ts"
@@ -152,7 +152,7 @@ test("a speaker that shuts down hands over before it exits", async (t) => {
     const leaving = it.systems
       .get("charlie")
       ?.ask<SpeakerMessage, { kind: "shut-down" }>(
-        refTo("/speaker"),
+        createActorRef("/speaker"),
         (replyTo) => ({ kind: "shutdown", replyTo }),
         2000,
       )
@@ -172,7 +172,7 @@ async function rotatingRing(seed: number) {
   const tablesBefore = it.published.length
   const { timers } = it.sim.environment("clock", { addresses: ["10.0.1.1"] })
   for (const system of it.systems.values()) {
-    const speaker = refTo<SpeakerMessage>("/speaker")
+    const speaker = createActorRef<SpeakerMessage>("/speaker")
     const rotation = new KeyRotation(Buffer.from("hush"), timers, (keyring) =>
       system.send(speaker, { kind: "keyring", keyring }),
     )

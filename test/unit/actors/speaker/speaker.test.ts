@@ -1,7 +1,7 @@
 import test from "ava"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
-import { speakerChecks } from "../../../../admin/status/checks.ts"
-import { summarize } from "../../../../diagnosis/summary.ts"
+import { checkSpeakers } from "../../../../admin/status/checks.ts"
+import { summarizeChecks } from "../../../../diagnosis/summary.ts"
 import { endpoints, node, service } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -488,7 +488,7 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
   const reason = "this speaker has not joined all other speakers yet; waiting for"
   t.is(it.logged(`${reason} a valid configuration`).length, 1)
   t.regex(
-    summarize(speakerChecks([await it.status()])).failed.join(),
+    summarizeChecks(checkSpeakers([await it.status()])).failed.join(),
     /charlie: The speaker has not joined gossip yet\. It is waiting for a valid/,
   )
   await it.change((cluster) => cluster.configure(plain))
@@ -508,7 +508,7 @@ test("a speaker logs unreachable speakers once, until it reaches them", async (t
   await it.members("alpha", "charlie")
   await it.pass(60_000)
   t.is(it.logged("this speaker has not joined all other speakers yet; waiting for a reply from 10.0.0.2").length, 1)
-  const shown = async () => summarize(speakerChecks([await it.status()])).failed.join()
+  const shown = async () => summarizeChecks(checkSpeakers([await it.status()])).failed.join()
   t.regex(
     await shown(),
     /charlie: The speaker has not joined gossip yet\. It is waiting for a reply from 10\.0\.0\.2$/m,

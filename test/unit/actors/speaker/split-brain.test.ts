@@ -1,7 +1,7 @@
 // Tests what a speaker reports to the controller when its layer 2 thread detects many split brains at once.
 import test from "ava"
 import { maxServiceFindings, reportTtlMs } from "../../../../config/cluster-api.ts"
-import { splitBrain } from "../../../../decisions/service-conditions.ts"
+import { splitBrainCondition } from "../../../../decisions/service-conditions.ts"
 import type { Layer2Event } from "../../../../actors/layer2/messages.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { ip } from "../../../support/arp/frames.ts"
@@ -82,7 +82,7 @@ test("a split brain lasts while this node yields the address, also across an ann
   const message = reports(it).at(-1)?.findings[0]?.message ?? ""
   // The condition that the controller derives from it.
   const condition = { status: "True", reason: "GossipSplit", message } as const
-  it.cluster.changeService("default/web-0", { conditions: { [splitBrain.type]: condition } })
+  it.cluster.changeService("default/web-0", { conditions: { [splitBrainCondition.type]: condition } })
   await it.kill("/speaker/announcer")
   await it.members(member("alpha", "dead"), member("bravo", "dead"), member("charlie"))
   await it.layer2Report({ liveness: yielded })

@@ -1,5 +1,5 @@
 import test from "ava"
-import { listOf, objectAt } from "../../../../kubernetes/client/json.ts"
+import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
 import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { member, speaker } from "../../../support/speaker/harness.ts"
@@ -8,8 +8,8 @@ import { member, speaker } from "../../../support/speaker/harness.ts"
 const summarize = (server: EmbeddedApi, kind: string) =>
   custom(server, kind)
     .map((object) => {
-      const { node, serviceNamespace, serviceName, interfaces, peers } = objectAt(object, "status")
-      const list = listOf(peers ?? interfaces).map((one) => (typeof one === "string" ? one : objectAt(one)["name"]))
+      const { node, serviceNamespace, serviceName, interfaces, peers } = getObjectAt(object, "status")
+      const list = asArray(peers ?? interfaces).map((one) => (typeof one === "string" ? one : getObjectAt(one)["name"]))
       return `${String(serviceNamespace)}/${String(serviceName)}@${String(node)} ${list.join()}`.trim()
     })
     .sort()
@@ -84,13 +84,16 @@ test("two speakers write status objects with leader and peers, and restore delet
   await eventually(() => bgp() === "default/web@alpha router; default/web@charlie router", "one of each node")
   const state = (name: string) => custom(server, "ConfigurationState").find(({ metadata }) => metadata.name === name)
   for (const node of nodes) {
-    await eventually(() => objectAt(state(`speaker-${node}`), "status")["result"] === "Valid", `the verdict of ${node}`)
+    await eventually(
+      () => getObjectAt(state(`speaker-${node}`), "status")["result"] === "Valid",
+      `the verdict of ${node}`,
+    )
   }
   const owners = custom(server, "ServiceL2Status").flatMap((object) =>
-    listOf(objectAt(object, "metadata")["ownerReferences"]).map((owner) => objectAt(owner)["name"]),
+    asArray(getObjectAt(object, "metadata")["ownerReferences"]).map((owner) => getObjectAt(owner)["name"]),
   )
   t.deepEqual(owners, ["speaker-charlie"])
-  const peers = custom(server, "ServiceBGPStatus").map((object) => objectAt(object, "status")["peers"])
+  const peers = custom(server, "ServiceBGPStatus").map((object) => getObjectAt(object, "status")["peers"])
   t.deepEqual(peers, [["router"], ["router"]])
 
   await alpha.members("alpha", member("charlie", "dead"))
@@ -116,11 +119,11 @@ test("two speakers write status objects with leader and peers, and restore delet
     metadata: { name: "bad", namespace: ours },
     spec: { addresses: ["nonsense"] },
   })
-  const summary = () => objectAt(state("speaker-charlie"), "status")["errorSummary"]
+  const summary = () => getObjectAt(state("speaker-charlie"), "status")["errorSummary"]
   await eventually(() => /^configuration error: .*pool "bad"/.test(String(summary())), "what is wrong")
   t.is(layer2(), "default/web@charlie", "the last valid configuration stays")
   server.objects.delete("metallb.io/v1beta1", "IPAddressPool", "bad", ours)
-  await eventually(() => objectAt(state("speaker-charlie"), "status")["result"] === "Valid", "valid again")
+  await eventually(() => getObjectAt(state("speaker-charlie"), "status")["result"] === "Valid", "valid again")
 
   server.objects.delete("v1", "Service", "web", "default")
   await eventually(() => layer2() === "" && bgp() === "", "no status objects without an announcement")

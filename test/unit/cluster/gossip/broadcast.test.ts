@@ -1,7 +1,7 @@
 import test from "ava"
 import { type Broadcast, takeBroadcasts } from "../../../../cluster/swim/broadcasts.ts"
 import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
-import { limits } from "../../../../protocols/memberlist/numbers.ts"
+import { memberlistLimits } from "../../../../protocols/memberlist/numbers.ts"
 import { decodePacket, encodePacket } from "../../../../protocols/memberlist/packet.ts"
 import { addrOf, aliveAt, at, Harness, tableEntry } from "./harness.ts"
 
@@ -271,7 +271,7 @@ test("a name that is too long for a node is dropped, even if it fits a packet", 
     { kind: "dead", node: "b", incarnation: 1, from: long } as const,
   ]) {
     const packet = encodePacket(encodeMessage(message), { label: new Uint8Array(), compress: true, checksum: false })
-    t.true(packet.length < limits.packetBytes)
+    t.true(packet.length < memberlistLimits.packetBytes)
     const decoded = decodePacket(packet, { label: new Uint8Array(), keys: [] })
     if (!decoded.ok) return t.fail(decoded.error.kind)
     harness.put({ kind: "packet", messages: decoded.value.messages, from: peer("c") })

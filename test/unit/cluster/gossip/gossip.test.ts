@@ -6,7 +6,7 @@ import { type GossipConfig, parsePeer, resolveGossipConfig } from "../../../../c
 import type { GossipCounters, Members } from "../../../../cluster/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { realEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { startSystem, type System } from "../../../../supervision/system.ts"
 import { until } from "../../../support/gossip/processes.ts"
 
@@ -39,7 +39,7 @@ function ring(t: ExecutionContext) {
     (message: string, fields: Readonly<Record<string, unknown>> = {}) =>
       void lines.push({ level, message, fields })
   const log = { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") }
-  const system = startSystem({ name: "test", environment: realEnvironment(), log })
+  const system = startSystem({ name: "test", environment: createRealEnvironment(), log })
   t.teardown(() => system.stop())
   let count = 0
 

@@ -2,8 +2,14 @@ import { parseIp } from "../../../../protocols/ip.ts"
 import type { PacketMessage, PushPullNode, StreamMessage } from "../../../../protocols/memberlist/message.ts"
 import { versionBytes } from "../../../../protocols/memberlist/numbers.ts"
 import { decodePacket } from "../../../../protocols/memberlist/packet.ts"
-import { profiles, type Settings } from "../../../../cluster/swim/settings.ts"
-import { type Effect, type Event, initialState, type Node, type State } from "../../../../cluster/swim/state.ts"
+import { swimProfiles, type SwimSettings } from "../../../../cluster/swim/settings.ts"
+import {
+  type SwimEffect,
+  type SwimEvent,
+  initialSwimState,
+  type SwimNode,
+  type SwimState,
+} from "../../../../cluster/swim/state.ts"
 import { step } from "../../../../cluster/swim/step.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
 
@@ -12,19 +18,19 @@ if (!loopback) throw new Error("an address")
 
 /** Drives one state machine step by step, and records its effects. */
 export class Harness {
-  state: State
+  state: SwimState
   nowMs = 0
-  effects: readonly Effect[] = []
+  effects: readonly SwimEffect[] = []
   readonly #random = fixedRandom(42)
 
-  constructor(settings: Partial<Settings> = {}, overheadBytes = 0) {
+  constructor(settings: Partial<SwimSettings> = {}, overheadBytes = 0) {
     const advertise = { address: loopback as NonNullable<typeof loopback>, port: 7946 }
-    const config = { name: "self", advertise, settings: { ...profiles.lan, ...settings }, overheadBytes }
-    this.state = initialState(config)
+    const config = { name: "self", advertise, settings: { ...swimProfiles.lan, ...settings }, overheadBytes }
+    this.state = initialSwimState(config)
     this.put({ kind: "start" })
   }
 
-  put(event: Event): this {
+  put(event: SwimEvent): this {
     ;[this.state, this.effects] = step(this.state, event, this.nowMs, this.#random)
     return this
   }
@@ -50,19 +56,19 @@ export class Harness {
     this.state = { ...this.state, queue: [] }
     return this
   }
-  change(name: string, changes: Partial<Node>): this {
+  change(name: string, changes: Partial<SwimNode>): this {
     const node = this.node(name)
     this.state = { ...this.state, nodes: new Map([...this.state.nodes, [name, { ...node, ...changes }]]) }
     return this
   }
 
-  node(name: string): Node {
+  node(name: string): SwimNode {
     const node = this.state.nodes.get(name)
     if (!node) throw new Error(`no node ${name}`)
     return node
   }
-  of<K extends Effect["kind"]>(kind: K): Extract<Effect, { kind: K }>[] {
-    return this.effects.filter((effect): effect is Extract<Effect, { kind: K }> => effect.kind === kind)
+  of<K extends SwimEffect["kind"]>(kind: K): Extract<SwimEffect, { kind: K }>[] {
+    return this.effects.filter((effect): effect is Extract<SwimEffect, { kind: K }> => effect.kind === kind)
   }
   /** Returns the sent messages, unwrapped, with their recipients. */
   sent(): { to: string; messages: readonly PacketMessage[] }[] {

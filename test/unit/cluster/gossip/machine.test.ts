@@ -3,14 +3,20 @@ import { decodeMessage, type PacketMessage, type PushPullNode } from "../../../.
 import { versionBytes } from "../../../../protocols/memberlist/numbers.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import {
-  expectedConfirmations,
-  pushPullDelayMs,
-  remainingSuspicionMs,
-  retransmitLimit,
-  suspicionSpan,
+  computeExpectedConfirmations,
+  computePushPullDelayMs,
+  computeRemainingSuspicionMs,
+  computeRetransmitLimit,
+  computeSuspicionSpan,
 } from "../../../../cluster/swim/formulas.ts"
-import { profiles } from "../../../../cluster/swim/settings.ts"
-import { type Effect, type Event, initialState, type Node, type State } from "../../../../cluster/swim/state.ts"
+import { swimProfiles } from "../../../../cluster/swim/settings.ts"
+import {
+  type SwimEffect,
+  type SwimEvent,
+  initialSwimState,
+  type SwimNode,
+  type SwimState,
+} from "../../../../cluster/swim/state.ts"
 import { step } from "../../../../cluster/swim/step.ts"
 import { body, bytes, type Entry, hex, message, type Transition, vectors } from "../../../support/memberlist/vectors.ts"
 import { Harness } from "./harness.ts"
@@ -20,16 +26,16 @@ const { formulas } = vectors.golden
 
 test("the suspicion timeout matches memberlist", (t) => {
   for (const { profile, n, minMs, maxMs } of formulas.suspicionTimeout) {
-    const settings = profiles[profile.toLowerCase() as keyof typeof profiles]
-    t.deepEqual(suspicionSpan(settings, n), { minMs, maxMs }, `${profile}, ${n} nodes`)
+    const settings = swimProfiles[profile.toLowerCase() as keyof typeof swimProfiles]
+    t.deepEqual(computeSuspicionSpan(settings, n), { minMs, maxMs }, `${profile}, ${n} nodes`)
   }
   for (const { confirmations, k, minMs, maxMs, elapsedMs, remainingMs } of formulas.remainingSuspicion)
-    t.is(remainingSuspicionMs(confirmations, k, { minMs, maxMs }, elapsedMs), remainingMs)
+    t.is(computeRemainingSuspicionMs(confirmations, k, { minMs, maxMs }, elapsedMs), remainingMs)
 })
 
 test("the number of confirmations matches memberlist, and is zero with up to three nodes", (t) => {
   t.deepEqual(
-    [1, 2, 3, 4, 5, 100].map((nodes) => expectedConfirmations(profiles.lan, nodes)),
+    [1, 2, 3, 4, 5, 100].map((nodes) => computeExpectedConfirmations(swimProfiles.lan, nodes)),
     [0, 0, 0, 2, 2, 2],
   )
 })
@@ -41,9 +47,10 @@ test("a suspicion of one interval uses that timeout and not the maximum", (t) =>
 })
 
 test("the retransmit limit and the push/pull scale match memberlist", (t) => {
-  for (const { mult, n, limit } of formulas.retransmitLimit) t.is(retransmitLimit(mult, n), limit, `${mult}, ${n}`)
+  for (const { mult, n, limit } of formulas.retransmitLimit)
+    t.is(computeRetransmitLimit(mult, n), limit, `${mult}, ${n}`)
   for (const { intervalMs, n, scaledMs } of formulas.pushPullScale)
-    t.is(pushPullDelayMs(intervalMs, n), scaledMs, `${n}`)
+    t.is(computePushPullDelayMs(intervalMs, n), scaledMs, `${n}`)
 })
 
 const SELF = "self"
@@ -51,14 +58,14 @@ const loopback = parseIp("127.0.0.1")
 if (!loopback) throw new Error("an address")
 const vsn = versionBytes
 
-function startState(port = 7946): State {
+function startState(port = 7946): SwimState {
   const advertise = { address: loopback as NonNullable<typeof loopback>, port }
-  const fresh = initialState({ name: SELF, advertise, settings: profiles.lan, overheadBytes: 0 })
+  const fresh = initialSwimState({ name: SELF, advertise, settings: swimProfiles.lan, overheadBytes: 0 })
   return step(fresh, { kind: "start" }, 0, fixedRandom(1))[0]
 }
 
 const from = { address: "127.0.0.9", port: 7946 }
-const packet = (incoming: PacketMessage): Event => ({ kind: "packet", messages: [incoming], from })
+const packet = (incoming: PacketMessage): SwimEvent => ({ kind: "packet", messages: [incoming], from })
 const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078")): PacketMessage => ({
   kind: "alive",
   node,
@@ -68,18 +75,18 @@ const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078"
   meta: undefined,
   vsn,
 })
-const receive = (state: State, incoming: PacketMessage, nowMs = 0) =>
+const receive = (state: SwimState, incoming: PacketMessage, nowMs = 0) =>
   step(state, packet(incoming), nowMs, fixedRandom(7))
 
 /** Builds a ring of self, p, q, r, s, and x in its recorded state. */
-function ringFor({ id, before, message: incoming }: Transition): State {
+function ringFor({ id, before, message: incoming }: Transition): SwimState {
   const others = id.includes("ring-of-3") ? ["p"] : ["p", "q", "r", "s"]
   const aboutSelf = id.startsWith("self")
   let state = startState(aboutSelf ? ((incoming["Port"] as number | undefined) ?? before?.port) : 7946)
   for (const name of others) [state] = receive(state, aliveMessage(name, 1))
   if (aboutSelf && before) {
-    const self: Node = {
-      ...(state.nodes.get(SELF) as Node),
+    const self: SwimNode = {
+      ...(state.nodes.get(SELF) as SwimNode),
       addr: bytes(before.addr),
       port: before.port,
       incarnation: 5,
@@ -97,7 +104,7 @@ function ringFor({ id, before, message: incoming }: Transition): State {
   return { ...state, queue: [] }
 }
 
-function entry(state: State, name: string): Entry | null {
+function entry(state: SwimState, name: string): Entry | null {
   const node = state.nodes.get(name)
   if (!node) return null
   const { addr, port, meta, incarnation } = node
@@ -112,9 +119,9 @@ function entry(state: State, name: string): Entry | null {
   }
 }
 
-const memberEvents = (effects: readonly Effect[]): string[] =>
+const memberEvents = (effects: readonly SwimEffect[]): string[] =>
   effects.flatMap((effect) => (effect.kind === "member-event" ? [`${effect.event}:${effect.node.name}`] : []))
-const queued = (state: State): PacketMessage[] =>
+const queued = (state: SwimState): PacketMessage[] =>
   [...state.queue]
     .sort((a, b) => a.order - b.order)
     .flatMap((broadcast) => {
@@ -125,7 +132,7 @@ const queued = (state: State): PacketMessage[] =>
 /** memberlist accepts these two or crashes on them. Troupe drops them, so that it never forwards them. */
 const refusedByUs = ["vsn/unknown/alive-no-vsn", "vsn/unknown/alive-3-byte-vsn"]
 
-let sequence: State | undefined
+let sequence: SwimState | undefined
 const names = new Map<string, number>()
 for (const transition of vectors.stateMachine.transitions) {
   const { id, before, after, message: incoming, broadcasts, events, healthScoreAfter, confirmationsAfter } = transition
@@ -133,7 +140,7 @@ for (const transition of vectors.stateMachine.transitions) {
   names.set(id, times)
   // Each row of a sequence continues from the previous one, so they run in order while the tests are declared.
   const start = id.includes("/sequence/") ? (sequence ??= ringFor(transition)) : ringFor(transition)
-  const event: Event = incoming.pushPullEntry
+  const event: SwimEvent = incoming.pushPullEntry
     ? {
         kind: "request",
         exchange: "in/1",
@@ -172,7 +179,7 @@ for (const { id, ok, remote } of vectors.stateMachine.protocolCheck) {
     let state = startState()
     for (const name of ["p", "q"]) [state] = receive(state, aliveMessage(name, 1))
     const unknownNode = { ...(body(remote) as unknown as PushPullNode), addr: bytes("7f000001") }
-    const table: Event = {
+    const table: SwimEvent = {
       kind: "request",
       exchange: "in/1",
       message: { kind: "push-pull", join: true, nodes: [unknownNode], userState: new Uint8Array() },

@@ -2,15 +2,15 @@
 import test from "ava"
 import fc from "fast-check"
 import {
-  addressTag,
+  hashAddress,
   decodeNodeMeta,
   encodeNodeMeta,
-  interfaceTag,
+  hashInterfaceName,
   type NodeMeta,
 } from "../../../../cluster/node-meta.ts"
 
 const mac = "02:00:00:00:00:0a"
-const eth0 = interfaceTag("eth0")
+const eth0 = hashInterfaceName("eth0")
 const subnet = (prefix: string, name = eth0) => ({ interface: name, prefix })
 
 const examples: readonly (readonly [string, NodeMeta])[] = [
@@ -42,10 +42,10 @@ const examples: readonly (readonly [string, NodeMeta])[] = [
     {
       version: 2,
       macs: [mac],
-      subnets: { list: [subnet("192.0.2.0/24", interfaceTag("bond0.12"))], complete: true },
+      subnets: { list: [subnet("192.0.2.0/24", hashInterfaceName("bond0.12"))], complete: true },
       claims: [
         { address: 0, epoch: 1 },
-        { address: addressTag("192.0.2.10"), epoch: 2 },
+        { address: hashAddress("192.0.2.10"), epoch: 2 },
         { address: 0xffffff, epoch: 65_535 },
       ],
     },

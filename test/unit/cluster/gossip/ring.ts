@@ -1,14 +1,14 @@
 import { parseIp } from "../../../../protocols/ip.ts"
 import { decodePacket, encodePacket } from "../../../../protocols/memberlist/packet.ts"
-import { profiles, type Settings } from "../../../../cluster/swim/settings.ts"
+import { swimProfiles, type SwimSettings } from "../../../../cluster/swim/settings.ts"
 import {
-  type Effect,
-  type Endpoint,
-  type Event,
-  initialState,
-  membersOf,
-  type Random,
-  type State,
+  type SwimEffect,
+  type GossipEndpoint,
+  type SwimEvent,
+  initialSwimState,
+  listMembers,
+  type RandomSource,
+  type SwimState,
 } from "../../../../cluster/swim/state.ts"
 import { step } from "../../../../cluster/swim/step.ts"
 import type { Member } from "../../../../cluster/messages.ts"
@@ -16,8 +16,8 @@ import { fixedRandom } from "../../../support/gossip/random.ts"
 
 interface Station {
   readonly name: string
-  readonly endpoint: Endpoint
-  state: State
+  readonly endpoint: GossipEndpoint
+  state: SwimState
   up: boolean
   /** Incremented on each restart. Events for an earlier generation are dropped. */
   generation: number
@@ -42,13 +42,13 @@ export class Ring {
   deaf: (from: string, to: string) => boolean = () => false
   datagrams = 0
   readonly stations = new Map<string, Station>()
-  readonly #random: Random
-  readonly #settings: Settings
+  readonly #random: RandomSource
+  readonly #settings: SwimSettings
   #agenda: Due[] = []
   #order = 0
   #exchanges = 0
 
-  constructor(seed: number, settings: Settings = profiles.lan) {
+  constructor(seed: number, settings: SwimSettings = swimProfiles.lan) {
     this.#random = fixedRandom(seed)
     this.#settings = settings
   }
@@ -58,7 +58,7 @@ export class Ring {
     const address = parseIp(`10.0.${host >> 8}.${host & 255}`)
     if (!address) throw new Error(`no such host: ${host}`)
     const endpoint = { address, port: 7946 }
-    const state = initialState({ name, advertise: endpoint, settings: this.#settings, overheadBytes: 29 })
+    const state = initialSwimState({ name, advertise: endpoint, settings: this.#settings, overheadBytes: 29 })
     const before = this.stations.get(name)
     const generation = (before?.generation ?? 0) + 1
     const station = { name, endpoint, state, up: true, generation, timers: new Map(), events: before?.events ?? [] }
@@ -83,7 +83,7 @@ export class Ring {
 
   /** Returns a member's state as seen by another node. */
   view(of: string, name: string): Member["state"] | undefined {
-    return membersOf(this.station(of).state).find((member) => member.name === name)?.state
+    return listMembers(this.station(of).state).find((member) => member.name === name)?.state
   }
 
   /** Returns true if every running node sees exactly the running nodes as alive members. */
@@ -91,7 +91,7 @@ export class Ring {
     const up = [...this.stations.values()].filter((station) => station.up && station.state.leaving === "no")
     const names = up.map(({ name }) => name).sort()
     return up.every(({ state }) => {
-      const members = membersOf(state).filter((member) => member.state === "alive" || member.state === "suspect")
+      const members = listMembers(state).filter((member) => member.state === "alive" || member.state === "suspect")
       return (
         members.every((member) => member.state === "alive") && members.map(({ name }) => name).join() === names.join()
       )
@@ -113,13 +113,13 @@ export class Ring {
     return true
   }
 
-  #feed(station: Station, event: Event): void {
+  #feed(station: Station, event: SwimEvent): void {
     const [state, effects] = step(station.state, event, this.nowMs, this.#random)
     station.state = state
     for (const effect of effects) this.#perform(station, effect)
   }
 
-  #perform(station: Station, effect: Effect): void {
+  #perform(station: Station, effect: SwimEffect): void {
     switch (effect.kind) {
       case "set-timer": {
         const { timer, afterMs } = effect
@@ -153,7 +153,7 @@ export class Ring {
     }
   }
 
-  #send(station: Station, effect: Extract<Effect, { kind: "send" }>): void {
+  #send(station: Station, effect: Extract<SwimEffect, { kind: "send" }>): void {
     this.datagrams++
     const to = this.#stationAt(effect.to)
     if (!to || this.#chance() < this.loss || this.deaf(station.name, to.name) || this.parted(station.name, to.name))
@@ -166,7 +166,7 @@ export class Ring {
     })
   }
 
-  #open(client: Station, { exchange, to, message, timeoutMs }: Extract<Effect, { kind: "open" }>): void {
+  #open(client: Station, { exchange, to, message, timeoutMs }: Extract<SwimEffect, { kind: "open" }>): void {
     const fail = (afterMs: number, reason: string) =>
       void this.#at(afterMs, client, () => this.#feed(client, { kind: "no-reply", exchange, reason }))
     const server = this.#stationAt(to)
@@ -211,7 +211,7 @@ export class Ring {
     return order
   }
 
-  #stationAt({ address }: Endpoint): Station | undefined {
+  #stationAt({ address }: GossipEndpoint): Station | undefined {
     return [...this.stations.values()].find((station) => station.endpoint.address === address)
   }
 

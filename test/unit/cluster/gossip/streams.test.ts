@@ -2,9 +2,9 @@ import test from "ava"
 import { randomBytes } from "node:crypto"
 import { inboundStreamLimits } from "../../../../cluster/stream-eviction.ts"
 import { KnownRing } from "../../../../cluster/known-ring.ts"
-import type { State } from "../../../../cluster/swim/state.ts"
+import type { SwimState } from "../../../../cluster/swim/state.ts"
 import { PeerKeys } from "../../../../cluster/peer-keys.ts"
-import { Streams } from "../../../../cluster/streams.ts"
+import { GossipStreams } from "../../../../cluster/streams.ts"
 import type { StreamMessage } from "../../../../protocols/memberlist/message.ts"
 import { encodeStream } from "../../../../protocols/memberlist/stream.ts"
 import type { TcpHandlers } from "../../../../supervision/environment.ts"
@@ -20,7 +20,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   const errors: Record<string, number> = {}
   const ring = new KnownRing()
   ring.update(machineWith(nodes), true)
-  const streams = new Streams({
+  const streams = new GossipStreams({
     network: { openUdp: never, listenTcp: never, connectTcp: never },
     security: { keys: encrypted ? [key] : [], label },
     compress: false,
@@ -61,7 +61,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   return { streams, requests, faults: errors, connect }
 }
 /** Builds a state that expects `count` members, one of them at a known address. */
-function machineWith(count: number): State {
+function machineWith(count: number): SwimState {
   const others = Array.from({ length: count - 1 }, (_, i) => ({ address: `10.9.${i >> 8}.${i & 255}`, port: 7946 }))
   return new Harness().put({ kind: "peers", peers: [{ address: member, port: 7946 }, ...others] }).state
 }

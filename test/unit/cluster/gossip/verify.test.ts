@@ -7,7 +7,7 @@ import type { Ip } from "../../../../protocols/ip.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
-import { refTo, startSystem } from "../../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../../supervision/system.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 import { Harness } from "./harness.ts"
 
@@ -41,13 +41,13 @@ function ring(seed: number, names: readonly string[]) {
     const machine: Machine = {
       members: [],
       verified,
-      send: (command) => system.send(refTo<GossipCommand>("/owner/gossip"), command),
+      send: (command) => system.send(createActorRef<GossipCommand>("/owner/gossip"), command),
       verify: (other, timeoutMs, at) =>
         machine.send({
           kind: "verify",
           name: other,
           timeoutMs,
-          replyTo: refTo<VerifyResult>("/owner"),
+          replyTo: createActorRef<VerifyResult>("/owner"),
           ...(at && { at: { address: at, port: 7946 } }),
         }),
     }

@@ -1,5 +1,5 @@
 import test from "ava"
-import { Segment } from "../../../../cluster/liveness/segment.ts"
+import { SegmentLiveness } from "../../../../cluster/liveness/segment.ts"
 import type { SegmentConfig, SegmentMember } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
@@ -10,7 +10,7 @@ const member: SegmentMember = { name: "other", address: ip("10.0.0.2"), port: 79
 
 function start(change: Partial<SegmentConfig>, ahead: readonly string[] = []) {
   const host = new RecordingHost()
-  const segment = new Segment(host, { session: 1, clockOffsetMs: 0 })
+  const segment = new SegmentLiveness(host, { session: 1, clockOffsetMs: 0 })
   const addresses = [{ ip: address, role: "own", ahead } as const]
   segment.update({
     self: "self",

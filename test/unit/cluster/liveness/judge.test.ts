@@ -1,10 +1,10 @@
 import test from "ava"
-import { type Evidence, judgeSilence } from "../../../../cluster/liveness/judge.ts"
+import { type SilenceEvidence, judgeSilence } from "../../../../cluster/liveness/judge.ts"
 
-const gone: Evidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
+const gone: SilenceEvidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
 
 /** Each case lists the weakest evidence that suffices. */
-const cases: readonly (readonly [string, Partial<Evidence>, string])[] = [
+const cases: readonly (readonly [string, Partial<SilenceEvidence>, string])[] = [
   ["a silent kernel", {}, "node-gone"],
   ["a silent kernel behind a slow link", { timeoutMs: 600, silentMs: 1700 }, "node-gone"],
   ["a port that accepts", { port: "accepts", silentMs: 400 }, "heartbeat-timeout"],

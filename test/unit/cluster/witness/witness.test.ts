@@ -5,7 +5,7 @@ import type { WitnessClaim, WitnessCommand, WitnessReport } from "../../../../cl
 import { type WitnessMessage, witnessActor } from "../../../../cluster/witness/witness.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
-import { refTo, startSystem } from "../../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../../supervision/system.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 
 const web = "192.0.2.10"
@@ -33,12 +33,16 @@ async function witnesses(...names: readonly string[]) {
         },
         receive(state, message, context) {
           if (message.kind === "witness-report") reports.push(message)
-          else context.send(refTo<WitnessCommand>("/owner/witness"), { kind: "subscribe", subscriber: context.self })
+          else
+            context.send(createActorRef<WitnessCommand>("/owner/witness"), {
+              kind: "subscribe",
+              subscriber: context.self,
+            })
           return state
         },
       }
       system.spawn({ id: "owner", actor: owner, config: null })
-      const send = (message: WitnessMessage) => system.send(refTo<WitnessMessage>("/owner/witness"), message)
+      const send = (message: WitnessMessage) => system.send(createActorRef<WitnessMessage>("/owner/witness"), message)
       return [
         name,
         {

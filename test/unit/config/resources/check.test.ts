@@ -1,16 +1,25 @@
 import test from "ava"
 import fc from "fast-check"
 import { validateTypes, validateSchema } from "../../../../config/resources/check.ts"
-import { choice, flag, integer, labels, list, object, type Schema, text } from "../../../../config/resources/schema.ts"
-import { specs } from "../../../../config/resources/specs.ts"
+import {
+  enumField,
+  booleanField,
+  integerField,
+  labelsField,
+  arrayField,
+  objectField,
+  type TypedSchema,
+  stringField,
+} from "../../../../config/resources/schema.ts"
+import { specSchemas } from "../../../../config/resources/specs.ts"
 
-const against = (schema: Schema, value: unknown): readonly string[] => {
+const against = (schema: TypedSchema, value: unknown): readonly string[] => {
   const read = validateSchema(schema, value, "spec")
   return read.ok ? [] : read.error.map(({ path, rule }) => `${path} ${rule}`)
 }
 
 test("a valid pool is returned unchanged, and an invalid one gives each field and rule", (t) => {
-  const { IPAddressPool: pool } = specs
+  const { IPAddressPool: pool } = specSchemas
   const good = { addresses: ["192.168.1.0/24"], serviceAllocation: { priority: -1 } }
   t.deepEqual(validateSchema(pool, good, "spec"), { ok: true, value: good })
   t.deepEqual(against(pool, { addresses: ["192.168.1.0/24", 4], autoAssign: "yes" }), [
@@ -23,7 +32,7 @@ test("a valid pool is returned unchanged, and an invalid one gives each field an
 })
 
 test("null is absent", (t) => {
-  const { BGPPeer: peer } = specs
+  const { BGPPeer: peer } = specSchemas
   const selector = { matchLabels: { a: null, b: "c" }, matchExpressions: null }
   t.deepEqual(validateSchema(peer, { myASN: 64512, peerPort: null, nodeSelectors: [selector] }, "spec"), {
     ok: true,
@@ -33,33 +42,33 @@ test("null is absent", (t) => {
 })
 
 test("a BigInt becomes a number", (t) => {
-  t.deepEqual(validateSchema(integer(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
+  t.deepEqual(validateSchema(integerField(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
 })
 
 for (const [schema, value, rule] of [
-  [text(), 1, "must be a string"],
-  [flag(), "true", "must be true or false"],
-  [integer(), 1.5, "must be a whole number"],
-  [list(text()), "a", "must be a list"],
-  [labels(), [], "must be an object"],
-] as const satisfies readonly (readonly [Schema, unknown, string])[])
+  [stringField(), 1, "must be a string"],
+  [booleanField(), "true", "must be true or false"],
+  [integerField(), 1.5, "must be a whole number"],
+  [arrayField(stringField()), "a", "must be a list"],
+  [labelsField(), [], "must be an object"],
+] as const satisfies readonly (readonly [TypedSchema, unknown, string])[])
   test(`a wrong type: ${rule}`, (t) => {
     t.deepEqual(against(schema, value), [`spec ${rule}`])
     t.false(validateTypes<unknown>(schema, value, "spec").ok)
   })
 
 for (const [schema, good, bad, rule] of [
-  [integer({ minimum: 1 }), 1, 0, "must be at least 1"],
-  [integer({ maximum: 4_294_967_295 }), 4_294_967_295, 4_294_967_296, "must be at most 4294967295"],
-  [integer({ format: "int32" }), 2 ** 31 - 1, 2 ** 31, "must be at most 2147483647"],
-  [text({ minLength: 2 }), "ab", "a", "must have at least 2 characters"],
-  [text({ maxLength: 1 }), "😀", "ab", "must have at most 1 characters"],
-  [text({ pattern: "^a+$" }), "aa", "ab", "must match ^a+$"],
-  [text({ format: "date-time" }), "2026-01-02T03:04:05.000000Z", "soon", "must be a time (RFC 3339)"],
-  [choice({ enum: ["internal", "external"] }), "internal", "any", "must be internal or external"],
-  [list(text(), { minItems: 1 }), ["a"], [], "must have at least 1 items"],
-  [list(text(), { maxItems: 1 }), ["a"], ["a", "b"], "must have at most 1 items"],
-] as const satisfies readonly (readonly [Schema, unknown, unknown, string])[])
+  [integerField({ minimum: 1 }), 1, 0, "must be at least 1"],
+  [integerField({ maximum: 4_294_967_295 }), 4_294_967_295, 4_294_967_296, "must be at most 4294967295"],
+  [integerField({ format: "int32" }), 2 ** 31 - 1, 2 ** 31, "must be at most 2147483647"],
+  [stringField({ minLength: 2 }), "ab", "a", "must have at least 2 characters"],
+  [stringField({ maxLength: 1 }), "😀", "ab", "must have at most 1 characters"],
+  [stringField({ pattern: "^a+$" }), "aa", "ab", "must match ^a+$"],
+  [stringField({ format: "date-time" }), "2026-01-02T03:04:05.000000Z", "soon", "must be a time (RFC 3339)"],
+  [enumField({ enum: ["internal", "external"] }), "internal", "any", "must be internal or external"],
+  [arrayField(stringField(), { minItems: 1 }), ["a"], [], "must have at least 1 items"],
+  [arrayField(stringField(), { maxItems: 1 }), ["a"], ["a", "b"], "must have at most 1 items"],
+] as const satisfies readonly (readonly [TypedSchema, unknown, unknown, string])[])
   test(`an exceeded limit: ${rule}`, (t) => {
     t.deepEqual(against(schema, good), [])
     t.deepEqual(against(schema, bad), [`spec ${rule}`])
@@ -67,9 +76,11 @@ for (const [schema, good, bad, rule] of [
   })
 
 test("validation never throws, and is idempotent", (t) => {
-  const field = object("", { a: text(), b: list(labels()), ["__proto__"]: integer() }, ["a"])
+  const field = objectField("", { a: stringField(), b: arrayField(labelsField()), ["__proto__"]: integerField() }, [
+    "a",
+  ])
   fc.assert(
-    fc.property(fc.anything(), fc.constantFrom<Schema>(field, ...Object.values(specs)), (value, schema) => {
+    fc.property(fc.anything(), fc.constantFrom<TypedSchema>(field, ...Object.values(specSchemas)), (value, schema) => {
       const read = validateSchema(schema, value, "spec")
       if (read.ok) t.deepEqual(validateSchema(schema, read.value, "spec"), read)
     }),

@@ -4,19 +4,19 @@ import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import type { AllocatorMessage, AllocatorMetrics } from "../../../../actors/allocator/messages.ts"
 import { controllerActor } from "../../../../actors/controller.ts"
-import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../../../../kubernetes/client/load.ts"
-import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
+import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
 import { startEmbeddedApi } from "../../../../api-server/index.ts"
-import { definitions } from "../../../../kubernetes/resources/definitions.ts"
-import { realEnvironment } from "../../../../supervision/real-environment.ts"
-import { refTo, startSystem } from "../../../../supervision/system.ts"
+import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createActorRef, startSystem } from "../../../../supervision/system.ts"
 import { recordingLog, until } from "../../../support/supervision/harness.ts"
 import { addresses, duplicates, namespace, pool, service } from "../../../support/controller/processes.ts"
 
 /** Runs the controller's tree with the real client and the embedded API server, all in this process. */
-async function start(t: ExecutionContext, time: Time = realTime) {
-  const server = await startEmbeddedApi({ listen: [{}], definitions })
+async function start(t: ExecutionContext, time: ClientClock = systemClock) {
+  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   server.objects.put(pool("p", "10.0.0.0/24"))
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-failures-"))
@@ -33,8 +33,8 @@ async function start(t: ExecutionContext, time: Time = realTime) {
   const cluster = await loadCluster({ kubeconfig, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = recordingLog()
-  const api = kubernetesClusterApi(cluster.value, { namespace, log, time })
-  const system = startSystem({ name: "test", environment: realEnvironment(), log })
+  const api = createClusterApi(cluster.value, { namespace, log, time })
+  const system = startSystem({ name: "test", environment: createRealEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   // Every address that each Service has had, by uid. An unchanged address appears once.
   const had = new Map<string, string[]>()
@@ -52,7 +52,7 @@ async function start(t: ExecutionContext, time: Time = realTime) {
   )
   const metrics = async () => {
     const response = await system.ask<AllocatorMessage, AllocatorMetrics>(
-      refTo("/controller/allocator"),
+      createActorRef("/controller/allocator"),
       (replyTo) => ({ kind: "metrics", replyTo }),
       10_000,
     )
@@ -135,9 +135,9 @@ test("Retry-After is respected", async (t) => {
 
 test("a write without a response is retried and applied once", async (t) => {
   const requestTimeoutMs = 30_000
-  const time: Time = {
-    ...realTime,
-    after: (ms, run) => realTime.after(ms === requestTimeoutMs ? 500 : ms, run),
+  const time: ClientClock = {
+    ...systemClock,
+    after: (ms, run) => systemClock.after(ms === requestTimeoutMs ? 500 : ms, run),
   }
   const { server, had, failures } = await start(t, time)
   let first = true

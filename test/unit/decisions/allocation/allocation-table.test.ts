@@ -5,7 +5,7 @@ import { checkPoolAccess } from "../../../../decisions/allocation/compatibility.
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { prefersDualStack, hasSameAddresses } from "../../../../decisions/allocation/families.ts"
 import { FreeSpace } from "../../../../decisions/allocation/free-space.ts"
-import { requestedAddresses, requestedPool, sharingTermsOf } from "../../../../decisions/allocation/request.ts"
+import { parseRequestedAddresses, getRequestedPool, getSharingTerms } from "../../../../decisions/allocation/request.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { arbitraryPools, arbitraryService, serviceKeys } from "../../../support/arbitrary-cluster.ts"
@@ -119,17 +119,17 @@ test("for any status, one reconcile converges and a restart changes nothing", (t
 function keepable(facts: ServiceFacts, naive: ReferenceTable): boolean {
   const addresses = facts.ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
   const owner = [...naive.pools.values()].find((pool) => addresses.every((ip) => naive.usable(pool, ip)))
-  const requestFields = requestedAddresses(facts)
+  const requestFields = parseRequestedAddresses(facts)
   const wanted = facts.clusterIPs.length
   return (
     addresses.length > 0 &&
     facts.type === "LoadBalancer" &&
     owner !== undefined &&
     checkPoolAccess(owner, facts) === undefined &&
-    addresses.every((ip) => naive.may(sharingTermsOf(facts), ip)) &&
+    addresses.every((ip) => naive.may(getSharingTerms(facts), ip)) &&
     (addresses.length === wanted || (wanted === 2 && prefersDualStack(facts))) &&
     (wanted === 2 || addresses[0]?.includes(":") === facts.clusterIPs[0]?.includes(":")) &&
-    ["", owner.name].includes(requestedPool(facts)) &&
+    ["", owner.name].includes(getRequestedPool(facts)) &&
     (!requestFields.ok || requestFields.value.length === 0 || hasSameAddresses(requestFields.value, addresses))
   )
 }

@@ -1,7 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { addressAssigned, needsConditionWrite, findAssignmentRule } from "../../../../decisions/allocation/condition.ts"
+import {
+  addressAssignedConditionType,
+  needsConditionWrite,
+  findAssignmentRule,
+} from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import type { AssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
@@ -121,7 +125,7 @@ for (const [name, { pools = both, before = [], facts, reported }] of Object.entr
     t.is(condition && `${condition.status} ${condition.reason}: ${condition.message}`, reported)
 
     // Further reconciles leave the written condition unchanged.
-    const written = condition && { conditions: { [addressAssigned]: condition } }
+    const written = condition && { conditions: { [addressAssignedConditionType]: condition } }
     const annotations = { ...web.annotations, ...(pool && { "metallb.io/ip-allocated-from-pool": pool }) }
     const again = decideAllocation({ ...web, ...holding(...ingress), annotations, ...written }, table).decision
     t.deepEqual(again.condition, condition)
@@ -171,7 +175,7 @@ test("a missing condition causes a write only if the Service lacks an address", 
   t.true(needsConditionWrite(bare, condition, true))
   t.true(needsConditionWrite(bare, { ...condition, status: "False" }, false))
   t.false(needsConditionWrite(bare, undefined, false))
-  const reported = service("ns/web", { conditions: { [addressAssigned]: condition } })
+  const reported = service("ns/web", { conditions: { [addressAssignedConditionType]: condition } })
   t.false(needsConditionWrite(reported, condition, true))
   t.true(needsConditionWrite(reported, undefined, false))
   t.true(needsConditionWrite(reported, { ...condition, message: "other" }, false))

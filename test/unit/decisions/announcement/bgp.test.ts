@@ -1,7 +1,7 @@
 import test from "ava"
 import { type BgpReason, decideBgp, describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { routesOfSession } from "../../../../actors/session/route-groups.ts"
+import { groupRoutesForPeer } from "../../../../actors/session/route-groups.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
 import type { BGPAdvertisement } from "../../../../config/snapshot.ts"
 import { bgp, endpoints, ip, node, pool, service, view } from "../../../support/announcer/facts.ts"
@@ -221,7 +221,7 @@ test("a session has the routes that name it and those for every peer", (t) => {
     route("192.0.2.3/32", { peers: ["c"] }),
   ]
   t.deepEqual(
-    routesOfSession("a", all).flatMap(({ prefixes }) => prefixes),
+    groupRoutesForPeer("a", all).flatMap(({ prefixes }) => prefixes),
     ["192.0.2.1/32", "192.0.2.2/32"],
   )
 })
@@ -231,7 +231,7 @@ test("one prefix gives one route, with merged communities in numeric order and t
     route("192.0.2.0/24", { localPref: 50, communities: ["65000:100", "65000:20"] }),
     route("192.0.2.0/24", { localPref: 70, communities: ["65000:3", "65000:20", "65000:1:2"] }),
   ]
-  t.deepEqual(routesOfSession("a", all), [
+  t.deepEqual(groupRoutesForPeer("a", all), [
     { localPref: 50, communities: ["65000:1:2", "65000:3", "65000:20", "65000:100"], prefixes: ["192.0.2.0/24"] },
   ])
 })
@@ -247,8 +247,8 @@ test("routes that differ only in prefix form one group, and groups and prefixes 
     { localPref: 0, communities: [], prefixes: ["192.0.2.2/32", "192.0.2.3/32"] },
     { localPref: 0, communities: ["65000:1"], prefixes: ["192.0.2.1/32", "192.0.2.9/32"] },
   ]
-  t.deepEqual(routesOfSession("a", all), groups)
-  t.deepEqual(routesOfSession("a", all.toReversed()), groups)
+  t.deepEqual(groupRoutesForPeer("a", all), groups)
+  t.deepEqual(groupRoutesForPeer("a", all.toReversed()), groups)
 })
 
 test("a route carries MED and prepend, which one of two overlapping advertisements may leave unset", (t) => {
@@ -256,7 +256,7 @@ test("a route carries MED and prepend, which one of two overlapping advertisemen
     advertisements: [bgp({ name: "a", med: 50 }), bgp({ name: "b", prepend: 2 }), bgp({ name: "c" })],
   })
   if (decision.kind !== "announce") return t.fail()
-  t.deepEqual(routesOfSession("p", decision.routes), [
+  t.deepEqual(groupRoutesForPeer("p", decision.routes), [
     { localPref: 0, communities: [], med: 50, prepend: 2, prefixes: ["192.0.2.10/32"] },
   ])
 })
@@ -291,11 +291,11 @@ test("Services that share an address get the lowest MED and the shortest prepend
     { ...route("192.0.2.1/32"), communities: ["65000:1"] },
   ]
   const want = [{ localPref: 0, communities: ["65000:1"], med: 30, prepend: 1, prefixes: ["192.0.2.1/32"] }]
-  t.deepEqual(routesOfSession("a", all), want)
-  t.deepEqual(routesOfSession("a", all.toReversed()), want)
+  t.deepEqual(groupRoutesForPeer("a", all), want)
+  t.deepEqual(groupRoutesForPeer("a", all.toReversed()), want)
 })
 
 test("routes that differ in MED or prepend are groups of their own", (t) => {
   const all = [{ ...route("192.0.2.1/32"), med: 1 }, { ...route("192.0.2.2/32"), prepend: 1 }, route("192.0.2.3/32")]
-  t.is(routesOfSession("a", all).length, 3)
+  t.is(groupRoutesForPeer("a", all).length, 3)
 })

@@ -7,7 +7,7 @@ import { decideService } from "../../../../decisions/announcement/service.ts"
 import { type ElectionFacts, buildElectionFacts } from "../../../../decisions/announcement/policies.ts"
 import { noSpread, type Spread } from "../../../../decisions/announcement/spread.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { addressTag, interfaceTag, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import { hashAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../../../config/election-policy.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -29,9 +29,11 @@ const on = (metas: Readonly<Record<string, AdvertisedMeta>>, spread: Spread = no
     spread,
   )
 const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta => ({
-  subnets: { complete: true, list: of.map(([name, prefix]) => ({ interface: interfaceTag(name), prefix })) },
+  subnets: { complete: true, list: of.map(([name, prefix]) => ({ interface: hashInterfaceName(name), prefix })) },
 })
-const claims = (epoch: number, address = web): AdvertisedMeta => ({ claims: [{ address: addressTag(address), epoch }] })
+const claims = (epoch: number, address = web): AdvertisedMeta => ({
+  claims: [{ address: hashAddress(address), epoch }],
+})
 const spread = (...order: readonly string[]): Spread => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),

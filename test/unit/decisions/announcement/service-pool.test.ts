@@ -1,5 +1,5 @@
 import test from "ava"
-import { compile } from "../../../../config/compile.ts"
+import { compileConfiguration } from "../../../../config/compile.ts"
 import type { Pool, Snapshot } from "../../../../config/snapshot.ts"
 import { decideService } from "../../../../decisions/announcement/service.ts"
 import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
@@ -43,7 +43,7 @@ test("a node's address is announced by that node only", (t) => {
   for (const owner of names) {
     const nodes = names.map((name) => node(name, { internalIPs: name === owner ? [ip("192.0.2.10")] : [] }))
     const pools = [poolNamed("p", { addresses: ["192.0.2.0/24"] })]
-    const compiled = compile({ ...nothing, nodes, pools, l2Advertisements: [l2Named("all", {})] })
+    const compiled = compileConfiguration({ ...nothing, nodes, pools, l2Advertisements: [l2Named("all", {})] })
     t.deepEqual(compiled.ok && announcers(compiled.value, ["192.0.2.10"]), [owner])
   }
 })

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { ChartResources } from "../../../../kubernetes/client/chart-resources.ts"
-import { objectAt, textOf, textsOf } from "../../../../kubernetes/client/json.ts"
+import { getObjectAt, asString, asStringArray } from "../../../../kubernetes/client/json.ts"
 import { pool } from "../../../support/cli/small-cluster.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { accelerated, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -26,14 +26,14 @@ async function start(t: ExecutionContext) {
     pools: () =>
       objects
         .list(apiVersion, "IPAddressPool")
-        .map((one) => `${one.metadata.name} ${textsOf(objectAt(one, "spec")["addresses"]).join()}`),
+        .map((one) => `${one.metadata.name} ${asStringArray(getObjectAt(one, "spec")["addresses"]).join()}`),
     /** Writes the Secret, and returns the message of the resulting Event. */
     apply: async (items: unknown): Promise<string> => {
       for (const { metadata } of objects.list("v1", "Event")) objects.delete("v1", "Event", metadata.name ?? "", ours)
       const data = { "resources.json": btoa(JSON.stringify(items)) }
       objects.put({ apiVersion: "v1", kind: "Secret", metadata: { name: "values", namespace: ours }, data })
       await until(() => objects.list("v1", "Event").length > 0, "an Event")
-      return textOf(objectAt(objects.list("v1", "Event")[0])["message"])
+      return asString(getObjectAt(objects.list("v1", "Event")[0])["message"])
     },
   }
 }

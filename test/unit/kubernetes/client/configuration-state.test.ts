@@ -1,7 +1,7 @@
 import test from "ava"
 import type { ConfigurationCondition } from "../../../../config/cluster-api.ts"
 import { summarizeConditions } from "../../../../kubernetes/client/configuration-state.ts"
-import { listOf, objectAt, textOf } from "../../../../kubernetes/client/json.ts"
+import { asArray, getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -14,9 +14,9 @@ const wrong: ConfigurationCondition = {
 }
 const state = (server: EmbeddedApi, name: string) =>
   server.objects.get("metallb.io/v1beta1", "ConfigurationState", name, ours)
-const verdict = (server: EmbeddedApi, name: string) => textOf(objectAt(state(server, name), "status")["result"])
+const verdict = (server: EmbeddedApi, name: string) => asString(getObjectAt(state(server, name), "status")["result"])
 const conditionIn = (server: EmbeddedApi, name: string) =>
-  objectAt(listOf(objectAt(state(server, name), "status")["conditions"])[0])
+  getObjectAt(asArray(getObjectAt(state(server, name), "status")["conditions"])[0])
 
 test("a speaker's ConfigurationState has its labels, its Pod as owner, its own field manager and the summary", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
@@ -29,17 +29,17 @@ test("a speaker's ConfigurationState has its labels, its Pod as owner, its own f
     "metallb.io/component-type": "speaker",
     "metallb.io/node-name": "node-1",
   })
-  t.deepEqual(objectAt(found, "metadata")["ownerReferences"], [
+  t.deepEqual(getObjectAt(found, "metadata")["ownerReferences"], [
     { apiVersion: "v1", kind: "Pod", name: "speaker-x", uid: own.metadata.uid },
   ])
   t.like(conditionIn(server, "speaker-node-1"), { type: "configReconcilerValid", ...wrong })
-  t.is(objectAt(found, "status")["errorSummary"], "configuration error: missing local ASN")
+  t.is(getObjectAt(found, "status")["errorSummary"], "configuration error: missing local ASN")
   const applied = found?.metadata.managedFields?.filter(({ operation }) => operation === "Apply")
   t.like(applied?.[0], { manager: "configReconciler", subresource: "status" })
 
   api.reportConfiguration({ component: "speaker", nodeName: "node-1", condition: fine })
   await until(() => verdict(server, "speaker-node-1") === "Valid", "the new verdict")
-  t.is(textOf(objectAt(state(server, "speaker-node-1"), "status")["errorSummary"]), "")
+  t.is(asString(getObjectAt(state(server, "speaker-node-1"), "status")["errorSummary"]), "")
   t.like(conditionIn(server, "speaker-node-1"), { status: "True", reason: "Reconciled", message: "" })
 })
 
@@ -93,9 +93,9 @@ test("foreign conditions are kept and count in the summary", async (t) => {
     "application/apply-patch+yaml",
   )
   await until(() => verdict(server, "controller") === "Invalid", "both counted")
-  t.is(objectAt(state(server, "controller"), "status")["errorSummary"], "theirs")
+  t.is(getObjectAt(state(server, "controller"), "status")["errorSummary"], "theirs")
   api.reportConfiguration({ component: "controller", condition: wrong })
-  const summary = () => textOf(objectAt(state(server, "controller"), "status")["errorSummary"])
+  const summary = () => asString(getObjectAt(state(server, "controller"), "status")["errorSummary"])
   await until(() => summary().split("\n").length === 2, "both messages")
   t.deepEqual(summary().split("\n").sort(), [wrong.message, "theirs"].sort())
 })
@@ -130,7 +130,7 @@ test("without the Pod the object has no owner, which is logged once", async (t) 
   const { api } = await client("nobody")
   api.reportConfiguration({ component: "controller", condition: fine })
   await until(() => verdict(server, "controller") === "Valid", "the verdict")
-  t.is(objectAt(state(server, "controller"), "metadata")["ownerReferences"], undefined)
+  t.is(getObjectAt(state(server, "controller"), "metadata")["ownerReferences"], undefined)
   t.is(log.lines.filter((line) => line.includes("there is no Pod metallb-system/nobody")).length, 1)
 })
 
@@ -141,7 +141,7 @@ test("a webhook-only controller maintains the object and summarizes other condit
   reviewer.keepConfigurationState()
   await until(() => verdict(server, "controller") === "Unknown", "no report yet")
   t.deepEqual(state(server, "controller")?.metadata.labels, { "metallb.io/component-type": "controller" })
-  t.like(objectAt(state(server, "controller"), "metadata")["ownerReferences"], [{ uid: own.metadata.uid }])
+  t.like(getObjectAt(state(server, "controller"), "metadata")["ownerReferences"], [{ uid: own.metadata.uid }])
 
   // Another writer, such as MetalLB's controller, sets only the condition.
   const at = customPath("configurationstates", "controller")
@@ -149,7 +149,7 @@ test("a webhook-only controller maintains the object and summarizes other condit
   const condition = { type: "poolReconcilerValid", ...wrong, lastTransitionTime }
   await send(server, "PATCH", `${at}/status`, { status: { conditions: [condition] } })
   await until(() => verdict(server, "controller") === "Invalid", "the verdict over it")
-  t.is(objectAt(state(server, "controller"), "status")["errorSummary"], wrong.message)
+  t.is(getObjectAt(state(server, "controller"), "status")["errorSummary"], wrong.message)
   t.like(conditionIn(server, "controller"), condition)
 
   server.objects.delete("metallb.io/v1beta1", "ConfigurationState", "controller", ours)

@@ -3,12 +3,12 @@ import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { WatchSelection } from "../../../../config/cluster-api.ts"
 import type { ConfigurationFacts, ServiceFacts } from "../../../../config/facts.ts"
-import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import { loadCluster } from "../../../../kubernetes/client/load.ts"
 import { type EmbeddedApiOptions, startEmbeddedApi } from "../../../../api-server/index.ts"
 import { conversions } from "../../../../kubernetes/resources/convert.ts"
-import { definitions } from "../../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import {
   accelerated,
   kubeconfig,
@@ -19,7 +19,7 @@ import {
 
 /** Runs the real client against the embedded API server. */
 async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}) {
-  const server = await startEmbeddedApi({ listen: [{}], definitions, conversions, ...more })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions, ...more })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } })
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))
@@ -27,7 +27,7 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}
   const cluster = await loadCluster({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = memoryLog()
-  const api = kubernetesClusterApi(cluster.value, { namespace: "metallb-system", log, time })
+  const api = createClusterApi(cluster.value, { namespace: "metallb-system", log, time })
   t.teardown(async () => {
     await api.stop()
     await until(() => server.counts().watches === 0, "no watch open after stop")
@@ -80,8 +80,8 @@ test("a status write stores address and annotation, and the next one needs the n
   const first = await api.writeServiceStatus(write)
   t.is(first.kind, "written")
   const stored = server.objects.get("v1", "Service", "web", "default")
-  t.like(objectAt(stored, "status"), { loadBalancer: { ingress: [{ ip: "192.168.1.1" }] } })
-  t.deepEqual(objectAt(stored, "metadata", "annotations"), { "metallb.io/ip-allocated-from-pool": "blue" })
+  t.like(getObjectAt(stored, "status"), { loadBalancer: { ingress: [{ ip: "192.168.1.1" }] } })
+  t.deepEqual(getObjectAt(stored, "metadata", "annotations"), { "metallb.io/ip-allocated-from-pool": "blue" })
   await until(() => services.get("default/web")?.ingress[0]?.ip === "192.168.1.1", "the address is delivered")
   t.deepEqual(await api.writeServiceStatus(write), { kind: "conflict" })
 
@@ -143,7 +143,7 @@ test("an Event is attached to its Service, and a repeat raises its count", async
   const web = server.objects.put(service("web"))
   const event = {
     key: "default/web",
-    uid: textOf(objectAt(web, "metadata")["uid"]),
+    uid: asString(getObjectAt(web, "metadata")["uid"]),
     type: "Normal" as const,
     reason: "IPAllocated",
     message: 'Assigned IP ["192.168.1.1"]',
@@ -192,7 +192,7 @@ test("all changes arrive despite a third of requests failing, broken watches and
       .sort()
   const stored = server.objects
     .list("metallb.io/v1beta1", "IPAddressPool", "metallb-system")
-    .map((object) => `${object.metadata.name}=${(objectAt(object, "spec")["addresses"] as string[]).join()}`)
+    .map((object) => `${object.metadata.name}=${(getObjectAt(object, "spec")["addresses"] as string[]).join()}`)
     .sort()
   await until(() => addresses()?.join() === stored.join(), "the same pools on both sides")
   t.pass()

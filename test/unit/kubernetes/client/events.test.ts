@@ -1,8 +1,8 @@
 import test, { type ExecutionContext } from "ava"
 import type { ServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
-import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
-import type { Time } from "../../../../kubernetes/client/time.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
+import type { ClientClock } from "../../../../kubernetes/client/time.ts"
 import {
   connectTo,
   fakeApi,
@@ -27,7 +27,7 @@ async function start(t: ExecutionContext) {
   const fake = await fakeApi()
   let offsetMs = 0
   const quick = accelerated(100)
-  const time: Time = {
+  const time: ClientClock = {
     ...quick,
     wallMs: () => Date.UTC(2026, 0, 2, 3, 4, 5, 678) + offsetMs,
     monotonicMs: () => offsetMs,
@@ -50,7 +50,7 @@ test("an Event has the fields that kubectl describe shows, and a repeat raises i
   recorder.record(event())
   await settled(1)
   const [created] = bodies()
-  const name = textOf(objectAt(created?.body, "metadata")["name"])
+  const name = asString(getObjectAt(created?.body, "metadata")["name"])
   t.regex(name, /^web\.[0-9a-f]{16}$/)
   t.is(created?.method, "POST")
   t.deepEqual(created?.body, {

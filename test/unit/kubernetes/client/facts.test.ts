@@ -1,13 +1,13 @@
 import test from "ava"
 import fc from "fast-check"
-import { namespaceFacts, nodeFacts, speakerPodFacts } from "../../../../kubernetes/client/facts/cluster.ts"
-import { sliceFacts } from "../../../../kubernetes/client/facts/endpoints.ts"
-import { resourceFacts } from "../../../../kubernetes/client/facts/resource.ts"
-import { serviceFacts } from "../../../../kubernetes/client/facts/service.ts"
+import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "../../../../kubernetes/client/facts/cluster.ts"
+import { toSliceFacts } from "../../../../kubernetes/client/facts/endpoints.ts"
+import { toResourceFacts } from "../../../../kubernetes/client/facts/resource.ts"
+import { toServiceFacts } from "../../../../kubernetes/client/facts/service.ts"
 import { isObject } from "../../../../kubernetes/client/json.ts"
 
 test("a Service is converted to facts", (t) => {
-  const facts = serviceFacts({
+  const facts = toServiceFacts({
     metadata: {
       name: "web",
       namespace: "shop",
@@ -63,7 +63,7 @@ test("a slice belongs to the Service its label names; absent conditions stay abs
       { addresses: ["10.0.0.3"], nodeName: "n2", conditions: { ready: false } },
     ],
   }
-  t.deepEqual(sliceFacts(slice), {
+  t.deepEqual(toSliceFacts(slice), {
     service: "shop/web",
     endpoints: [
       { addresses: ["10.0.0.1"], nodeName: "n1", tcpPorts: [8080, 8443], ready: true, serving: true },
@@ -71,12 +71,12 @@ test("a slice belongs to the Service its label names; absent conditions stay abs
       { addresses: ["10.0.0.3"], nodeName: "n2", tcpPorts: [8080, 8443], ready: false },
     ],
   })
-  t.is(sliceFacts({ ...slice, metadata: { name: "x", namespace: "shop" } }), undefined)
+  t.is(toSliceFacts({ ...slice, metadata: { name: "x", namespace: "shop" } }), undefined)
 })
 
 test("a Node's facts have its labels, internal addresses and network availability", (t) => {
   const node = (status: string) =>
-    nodeFacts({
+    toNodeFacts({
       metadata: { name: "n1", labels: { zone: "a" } },
       status: {
         addresses: [
@@ -99,7 +99,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
     externalIPs: ["203.0.113.1"],
   })
   t.false(node("False").networkUnavailable)
-  const tainted = (taints: unknown) => nodeFacts({ metadata: { name: "n1" }, spec: { taints } }).taints
+  const tainted = (taints: unknown) => toNodeFacts({ metadata: { name: "n1" }, spec: { taints } }).taints
   t.is(tainted([]), undefined)
   t.deepEqual(
     tainted([
@@ -113,7 +113,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
       { key: "troupe.dev/drain", value: "", effect: "NoSchedule" },
     ],
   )
-  t.is(speakerPodFacts({ metadata: { name: "speaker-x" }, status: { phase: "Pending" } }), undefined)
+  t.is(toSpeakerPodFacts({ metadata: { name: "speaker-x" }, status: { phase: "Pending" } }), undefined)
 })
 
 test("malformed objects never throw", (t) => {
@@ -137,8 +137,9 @@ test("malformed objects never throw", (t) => {
   fc.assert(
     fc.property(branch, (object) => {
       const value = isObject(object) ? object : {}
-      for (const translate of [serviceFacts, sliceFacts, nodeFacts, namespaceFacts, speakerPodFacts]) translate(value)
-      resourceFacts(value, "IPAddressPool")
+      for (const translate of [toServiceFacts, toSliceFacts, toNodeFacts, toNamespaceFacts, toSpeakerPodFacts])
+        translate(value)
+      toResourceFacts(value, "IPAddressPool")
     }),
     { numRuns: 2000 },
   )

@@ -1,7 +1,7 @@
 import type { ApiRequest, Cluster } from "../../../../kubernetes/client/cluster.ts"
-import { type ApiFailure, unreachable } from "../../../../kubernetes/client/failure.ts"
-import { type JsonObject, objectAt, textOf } from "../../../../kubernetes/client/json.ts"
-import type { Time } from "../../../../kubernetes/client/time.ts"
+import { type ApiFailure, toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
+import type { ClientClock } from "../../../../kubernetes/client/time.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
 
 /**
@@ -63,19 +63,19 @@ export class LeaseSimulation {
     const refused = (status: number, reason: string) =>
       err<ApiFailure>({ kind: "refused", status, reason, message: reason })
     if (verb === "get") return this.lease === undefined ? refused(404, "NotFound") : ok(this.lease)
-    const object = objectAt(body)
-    const version = textOf(objectAt(object, "metadata")["resourceVersion"])
+    const object = getObjectAt(body)
+    const version = asString(getObjectAt(object, "metadata")["resourceVersion"])
     if (verb === "create" && this.lease !== undefined) return refused(409, "AlreadyExists")
     if (verb === "update" && this.lease === undefined) return refused(404, "NotFound")
-    if (verb === "update" && version !== textOf(objectAt(this.lease, "metadata")["resourceVersion"]))
+    if (verb === "update" && version !== asString(getObjectAt(this.lease, "metadata")["resourceVersion"]))
       return refused(409, "Conflict")
-    const metadata = { ...objectAt(object, "metadata"), resourceVersion: String(++this.#version) }
+    const metadata = { ...getObjectAt(object, "metadata"), resourceVersion: String(++this.#version) }
     this.lease = JSON.parse(JSON.stringify({ ...object, metadata })) as JsonObject
     return ok(this.lease)
   }
 }
 
-export class Machine implements Time {
+export class Machine implements ClientClock {
   paused = false
   /** All requests of this machine are dropped until this simulation time. */
   cutOffUntilMs = 0
@@ -142,11 +142,11 @@ export class Machine implements Time {
           cancel()
           resolve(result)
         }
-        const cancel = this.after(request.timeoutMs ?? 30_000, () => answer(err(unreachable("no answer"))))
-        if (request.signal?.aborted) return answer(err(unreachable("stopped")))
-        request.signal?.addEventListener("abort", () => answer(err(unreachable("stopped"))))
+        const cancel = this.after(request.timeoutMs ?? 30_000, () => answer(err(toUnreachableFailure("no answer"))))
+        if (request.signal?.aborted) return answer(err(toUnreachableFailure("stopped")))
+        request.signal?.addEventListener("abort", () => answer(err(toUnreachableFailure("stopped"))))
         if (simulation.nowMs < this.cutOffUntilMs || goesWrong())
-          return void this.after(20, () => answer(err(unreachable("refused"))))
+          return void this.after(20, () => answer(err(toUnreachableFailure("refused"))))
         // Some requests take effect after the client's timeout.
         const thereMs = goesWrong() ? 20_000 * simulation.random() : 100 * simulation.random()
         simulation.at(thereMs, () => {

@@ -1,10 +1,10 @@
 import test from "ava"
 import fc from "fast-check"
 import { err } from "../../../../common/result.ts"
-import { unreachable } from "../../../../kubernetes/client/failure.ts"
-import { objectAt } from "../../../../kubernetes/client/json.ts"
-import { type Election, elect, type ElectionOptions } from "../../../../kubernetes/client/lease.ts"
-import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
+import { toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
+import { getObjectAt } from "../../../../kubernetes/client/json.ts"
+import { type Election, startLeaderElection, type ElectionOptions } from "../../../../kubernetes/client/lease.ts"
+import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 import { LeaseSimulation, type Machine } from "./lease-simulation.ts"
@@ -26,7 +26,7 @@ function candidate(simulation: LeaseSimulation, id: string, drainMs = 0): Candid
   const machine = simulation.machine()
   const log = memoryLog()
   const options = { ...lease, identity: id }
-  const made = elect(
+  const made = startLeaderElection(
     machine.cluster,
     options,
     {
@@ -197,7 +197,7 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
     () => {},
     () => a.atWork,
   )
-  const spec = { ...objectAt(simulation.lease, "spec"), holderIdentity: "intruder" }
+  const spec = { ...getObjectAt(simulation.lease, "spec"), holderIdentity: "intruder" }
   simulation.serve({ verb: "update", path: "", resource: "", body: { ...simulation.lease, spec } })
   await simulation.runUntil(
     20_000,
@@ -217,18 +217,18 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
   await simulation.runUntil(90_000, () => {})
   t.true(a.atWork)
   t.deepEqual(a.terms, [0, 1])
-  t.is(objectAt(simulation.lease, "spec")["holderIdentity"], "a")
+  t.is(getObjectAt(simulation.lease, "spec")["holderIdentity"], "a")
 })
 
 test("a stopped election leaves no timer that keeps the process alive", async (t) => {
   const simulation = new LeaseSimulation(5)
   const pending = new Set<object>()
-  const time: Time = {
-    ...realTime,
+  const time: ClientClock = {
+    ...systemClock,
     after(delayMs, run) {
       const timer = {}
       pending.add(timer)
-      const cancel = realTime.after(delayMs, () => {
+      const cancel = systemClock.after(delayMs, () => {
         pending.delete(timer)
         run()
       })
@@ -241,7 +241,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
   const options = { namespace: "ours", name: "controller", identity: "a" }
   const started = await new Promise<Election>((resolve) => {
     const started = () => setImmediate(() => election.ok && resolve(election.value))
-    const election = elect(
+    const election = startLeaderElection(
       { request: async (request) => simulation.serve(request) },
       options,
       { started, stopped: async () => undefined },
@@ -257,7 +257,7 @@ test("invalid options are rejected with a message", (t) => {
   const simulation = new LeaseSimulation(1)
   const errorOf = (more: Partial<ElectionOptions>) => {
     const options = { ...lease, identity: "a", ...more }
-    const made = elect(
+    const made = startLeaderElection(
       simulation.machine().cluster,
       options,
       { started() {}, stopped() {} },
@@ -279,7 +279,7 @@ test("of two clients of the embedded API server, one leads and hands over", asyn
   const one = async (identity: string) => {
     const { cluster } = await client()
     const on = { started: (term: number) => void at.set(identity, term), stopped: () => void at.delete(identity) }
-    const election = elect(cluster, { ...lease, identity, retryPeriodMs: 200 }, on, log)
+    const election = startLeaderElection(cluster, { ...lease, identity, retryPeriodMs: 200 }, on, log)
     if (!election.ok) throw new Error(election.error)
     t.teardown(() => election.value.stop())
     return election.value
@@ -293,8 +293,8 @@ test("of two clients of the embedded API server, one leads and hands over", asyn
   await until(() => at.has("b"), "the second leads")
   t.deepEqual([...at], [["b", 1]])
   const stored = server.objects.get("coordination.k8s.io/v1", "Lease", lease.name, ours)
-  t.like(objectAt(stored, "spec"), { holderIdentity: "b", leaseDurationSeconds: 15, leaseTransitions: 1 })
-  t.regex(String(objectAt(stored, "spec")["renewTime"]), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/)
+  t.like(getObjectAt(stored, "spec"), { holderIdentity: "b", leaseDurationSeconds: 15, leaseTransitions: 1 })
+  t.regex(String(getObjectAt(stored, "spec")["renewTime"]), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/)
 })
 
 for (const [action, answeredWrites] of [
@@ -308,7 +308,7 @@ for (const [action, answeredWrites] of [
     let stoppedMs = Number.NaN
     const slowThenDown: Machine["cluster"] = {
       async request(request) {
-        if (writesSentMs.length === answeredWrites) return err(unreachable("refused"))
+        if (writesSentMs.length === answeredWrites) return err(toUnreachableFailure("refused"))
         const response = simulation.serve(request)
         if (request.verb === "get") return response
         writesSentMs.push(machine.monotonicMs())
@@ -319,7 +319,13 @@ for (const [action, answeredWrites] of [
     const stopped = () => {
       stoppedMs = machine.monotonicMs()
     }
-    elect(slowThenDown, { ...lease, identity: "a" }, { started: () => undefined, stopped }, memoryLog(), machine)
+    startLeaderElection(
+      slowThenDown,
+      { ...lease, identity: "a" },
+      { started: () => undefined, stopped },
+      memoryLog(),
+      machine,
+    )
     await simulation.runUntil(30_000, () => undefined)
     t.is(Math.round(stoppedMs - Number(writesSentMs[answeredWrites - 1])), 10_000)
   })

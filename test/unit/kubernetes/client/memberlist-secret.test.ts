@@ -1,6 +1,6 @@
 import test from "ava"
 import { ensureMemberlistSecret } from "../../../../kubernetes/client/memberlist-secret.ts"
-import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 
 const wanted = { namespace: ours, name: "memberlist", deployment: "controller" }
@@ -28,9 +28,9 @@ test("the Secret is created once, owned by the Deployment and never changed, eve
   t.true(both.every((one) => one.ok))
   t.is(both.filter((one) => one.ok && one.value === "created").length, 1)
   const found = () => server.objects.get("v1", "Secret", "memberlist", ours)
-  const key = () => Buffer.from(textOf(objectAt(found(), "data")["secretkey"]), "base64").toString()
+  const key = () => Buffer.from(asString(getObjectAt(found(), "data")["secretkey"]), "base64").toString()
   t.regex(key(), /^[A-Za-z0-9+/]{22}$/)
-  t.deepEqual(objectAt(found(), "metadata")["ownerReferences"], [
+  t.deepEqual(getObjectAt(found(), "metadata")["ownerReferences"], [
     { apiVersion: "apps/v1", kind: "Deployment", name: "controller", uid },
   ])
   const before = key()

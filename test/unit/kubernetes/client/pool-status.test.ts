@@ -1,9 +1,9 @@
 import test, { type ExecutionContext } from "ava"
 import fc from "fast-check"
 import type { Socket } from "node:net"
-import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { stringifyExactJson, parseExactJson } from "../../../../common/exact-json.ts"
-import { objectAt } from "../../../../kubernetes/client/json.ts"
+import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import {
   connectTo,
@@ -29,7 +29,7 @@ async function start(t: ExecutionContext) {
   const time = accelerated(50)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
-  const api = kubernetesClusterApi(cluster, { namespace: ours, log, time })
+  const api = createClusterApi(cluster, { namespace: ours, log, time })
   t.teardown(async () => {
     await api.stop()
     await cluster.close()
@@ -108,7 +108,7 @@ test("a deleted pool is skipped, a recreated or edited one is written again, and
       metadata: { name: "blue", namespace: ours },
       spec: { addresses: ["192.168.1.0/24"] },
     })
-  const counters = () => objectAt(server.objects.get("metallb.io/v1beta1", "IPAddressPool", "blue", ours), "status")
+  const counters = () => getObjectAt(server.objects.get("metallb.io/v1beta1", "IPAddressPool", "blue", ours), "status")
   const small = { name: "blue", assignedIPv4: 1n, assignedIPv6: 0n, availableIPv4: 255n, availableIPv6: 0n }
   const statusWith = (assignedIPv4: number, availableIPv4: number) => () =>
     counters()["assignedIPv4"] === assignedIPv4 && counters()["availableIPv4"] === availableIPv4

@@ -2,7 +2,7 @@ import { once } from "node:events"
 import http from "node:http"
 import type { AddressInfo } from "node:net"
 import test from "ava"
-import { proxyFromEnvironment } from "../../../../kubernetes/client/proxy.ts"
+import { findProxyInEnvironment } from "../../../../kubernetes/client/proxy.ts"
 import { connectTo } from "../../../support/kubernetes/client/fake-api.ts"
 
 test("NO_PROXY follows kubectl's rules", (t) => {
@@ -21,7 +21,7 @@ test("NO_PROXY follows kubectl's rules", (t) => {
     ["[2001:db8::1]:6443", "[2001:db8:0::1]:6443", false],
     ["127.0.0.1:6443", "", false],
   ] as const) {
-    const proxy = proxyFromEnvironment(`https://${host}`, { https_proxy: "proxy:3128", NO_PROXY })
+    const proxy = findProxyInEnvironment(`https://${host}`, { https_proxy: "proxy:3128", NO_PROXY })
     t.is(proxy, isProxied ? "http://proxy:3128" : undefined, `${host} with ${NO_PROXY}`)
   }
 })

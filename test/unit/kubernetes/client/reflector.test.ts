@@ -1,7 +1,7 @@
 import { gzipSync } from "node:zlib"
 import test, { type ExecutionContext } from "ava"
-import { services } from "../../../../kubernetes/client/collections.ts"
-import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
+import { serviceCollection } from "../../../../kubernetes/client/collections.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import { Reflector } from "../../../../kubernetes/client/reflector.ts"
 import {
   connectTo,
@@ -13,7 +13,7 @@ import {
   until,
 } from "../../../support/kubernetes/client/fake-api.ts"
 
-const all = services.path
+const all = serviceCollection.path
 const service = (name: string, more: object = {}) => ({ metadata: { name, namespace: "shop", ...more } })
 /** A list with `limit=1` only reads the current resourceVersion. */
 const isList = ({ url }: Request) =>
@@ -29,9 +29,9 @@ async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () 
   const calls: string[] = []
   const reflector = new Reflector<string>({
     cluster,
-    collection: services,
+    collection: serviceCollection,
     time,
-    keep: (object) => textOf(objectAt(object, "metadata")["colour"]) || "plain",
+    keep: (object) => asString(getObjectAt(object, "metadata")["colour"]) || "plain",
     on: {
       changed: (key, value) => calls.push(`${key} ${value ?? "gone"}`),
       listed: () => calls.push("listed"),

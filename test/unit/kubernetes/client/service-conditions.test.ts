@@ -2,7 +2,7 @@
 import test from "ava"
 import type { DesiredServiceConditions } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceFacts } from "../../../../config/facts.ts"
-import { isObject, type JsonObject, listOf, objectAt } from "../../../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 
@@ -25,7 +25,7 @@ async function withService(t: Parameters<typeof embeddedCluster>[0]) {
     })
   const made = make()
   const find = () => it.server.objects.list("v1", "Service", "default").find(({ metadata }) => metadata.name === "web")
-  const conditions = (): readonly JsonObject[] => listOf(objectAt(find(), "status")["conditions"]).filter(isObject)
+  const conditions = (): readonly JsonObject[] => asArray(getObjectAt(find(), "status")["conditions"]).filter(isObject)
   const { api } = await it.client()
   const seen: { facts?: ServiceFacts | undefined } = {}
   await new Promise<void>((resolve) =>

@@ -2,7 +2,7 @@
 import test from "ava"
 import type { ServiceReport, ReceivedServiceReport } from "../../../../config/cluster-api.ts"
 import { parseServiceReport } from "../../../../kubernetes/client/service-reports.ts"
-import { objectAt } from "../../../../kubernetes/client/json.ts"
+import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 
@@ -34,7 +34,7 @@ test("each report is delivered, and is owned by the speaker's Pod", async (t) =>
   const [object] = server.objects.list("troupe.dev/v1beta1", "ServiceReport", ours)
   t.is(object?.metadata.name, "node-1")
   const [owner] = (object?.metadata.ownerReferences ?? []) as readonly unknown[]
-  t.like(objectAt(owner), { kind: "Pod", name: "speaker-1" })
+  t.like(getObjectAt(owner), { kind: "Pod", name: "speaker-1" })
 })
 
 test("a malformed report is ignored", (t) => {

@@ -1,7 +1,7 @@
 import test from "ava"
 import type { DesiredServiceStatuses } from "../../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../../config/facts.ts"
-import { listOf, objectAt } from "../../../../kubernetes/client/json.ts"
+import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
 import type { EmbeddedApi, KubeObject } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -16,8 +16,8 @@ const desired = (
 const summarize = (server: EmbeddedApi, kind = "ServiceL2Status") => custom(server, kind).map(describe).sort()
 
 function describe(object: KubeObject): string {
-  const { node, serviceNamespace, serviceName, interfaces, peers } = objectAt(object, "status")
-  const list = listOf(peers ?? interfaces).map((one) => (typeof one === "string" ? one : objectAt(one)["name"]))
+  const { node, serviceNamespace, serviceName, interfaces, peers } = getObjectAt(object, "status")
+  const list = asArray(peers ?? interfaces).map((one) => (typeof one === "string" ? one : getObjectAt(one)["name"]))
   return `${String(serviceNamespace)}/${String(serviceName)}@${String(node)} ${list.join()}`
 }
 const show = (server: EmbeddedApi, kind?: string) => summarize(server, kind).join("; ")
@@ -35,7 +35,7 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
     "metallb.io/service-name": "web",
     "metallb.io/service-namespace": "shop",
   })
-  t.deepEqual(objectAt(web, "metadata")["ownerReferences"], [
+  t.deepEqual(getObjectAt(web, "metadata")["ownerReferences"], [
     { apiVersion: "v1", kind: "Pod", name: "speaker-1", uid: own.metadata.uid },
   ])
 
@@ -100,8 +100,8 @@ test("deleted or edited objects are restored, and unlabelled ones are ignored", 
   await send(server, "PATCH", `${at()}/status`, { status: { interfaces: [{ name: "eth9" }] } })
   await until(() => show(server) === right, "interfaces restored")
   await send(server, "PATCH", at(), { metadata: { ownerReferences: null } })
-  await until(() => listOf(objectAt(first(), "metadata")["ownerReferences"]).length === 1, "owner restored")
-  t.like(listOf(objectAt(first(), "metadata")["ownerReferences"])[0], { uid: own.metadata.uid })
+  await until(() => asArray(getObjectAt(first(), "metadata")["ownerReferences"]).length === 1, "owner restored")
+  t.like(asArray(getObjectAt(first(), "metadata")["ownerReferences"])[0], { uid: own.metadata.uid })
   await send(server, "PATCH", at(), { metadata: { labels: { "metallb.io/node": "node-7" } } })
   await until(
     () => show(server) === right && first()?.metadata.labels?.["metallb.io/node"] === "node-1",
@@ -154,8 +154,8 @@ test("a restarted speaker adopts existing objects and deletes stale ones", async
   api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
   await until(() => show(server) === "shop/web@node-1 ", "adopted")
   t.true(known.includes(uids()[0]))
-  const owners = () => listOf(objectAt(custom(server, "ServiceL2Status")[0], "metadata")["ownerReferences"])
-  await until(() => objectAt(owners()[0])["uid"] === next.metadata.uid, "owned by the new Pod")
+  const owners = () => asArray(getObjectAt(custom(server, "ServiceL2Status")[0], "metadata")["ownerReferences"])
+  await until(() => getObjectAt(owners()[0])["uid"] === next.metadata.uid, "owned by the new Pod")
   t.is(owners().length, 1)
 })
 
@@ -240,7 +240,7 @@ test("reading the own Pod is retried on server errors, and skipped if the Pod do
   t.deepEqual(custom(server, "ServiceBGPStatus"), [])
   server.chaos.errorRate = 0
   await until(() => show(server, "ServiceBGPStatus") === "shop/web@node-1 tor", "written")
-  t.is(listOf(objectAt(custom(server, "ServiceBGPStatus")[0], "metadata")["ownerReferences"]).length, 1)
+  t.is(asArray(getObjectAt(custom(server, "ServiceBGPStatus")[0], "metadata")["ownerReferences"]).length, 1)
 
   const { api: withoutPod } = await client("nobody")
   withoutPod.desiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor"], "shop/db": ["tor"] }))

@@ -2,11 +2,11 @@ import { writeFileSync } from "node:fs"
 import path from "node:path"
 import test from "ava"
 import type { DesiredSessionStates, SessionState } from "../../../../config/cluster-api.ts"
-import { objectAt } from "../../../../kubernetes/client/json.ts"
+import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../../api-server/index.ts"
-import { definitions } from "../../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import { loadCluster } from "../../../../kubernetes/client/load.ts"
-import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import {
   accelerated,
@@ -32,7 +32,7 @@ const desired = (nodeName: string, sessions: Record<string, SessionState>): Desi
 const objects = ({ objects }: EmbeddedApi) => objects.list(group, kind, ours)
 const summarize = (server: EmbeddedApi): string =>
   objects(server)
-    .map((object) => `${object.metadata.name} ${String(objectAt(object, "status")["bgpStatus"])}`)
+    .map((object) => `${object.metadata.name} ${String(getObjectAt(object, "status")["bgpStatus"])}`)
     .sort()
     .join("; ")
 
@@ -44,7 +44,7 @@ test("each session has one object with its owner and state, which is deleted wit
   await until(() => /^node-1\.ha\.pair-[0-9a-f]{10} Active; node-1\.router Active$/.test(summarize(server)), "both")
   const find = () => objects(server).find(({ metadata }) => metadata.name === "node-1.router")
   t.deepEqual(find()?.metadata.labels, { "troupe.dev/node": "node-1", "troupe.dev/peer": "router" })
-  t.deepEqual(objectAt(find(), "metadata")["ownerReferences"], [
+  t.deepEqual(getObjectAt(find(), "metadata")["ownerReferences"], [
     { apiVersion: "v1", kind: "Pod", name: "speaker-1", uid: own.metadata.uid },
   ])
   t.deepEqual(find()?.["status"], {
@@ -107,7 +107,7 @@ test("stale objects of removed peers are deleted after a restart", async (t) => 
 })
 
 test("a missing CRD is logged once, and writes start when it is installed", async (t) => {
-  const without = definitions.filter(({ spec }) => spec.names.kind !== kind)
+  const without = customResourceDefinitions.filter(({ spec }) => spec.names.kind !== kind)
   const server = await startEmbeddedApi({ listen: [{}], definitions: without })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: ours } })
   const file = path.join(temporaryDirectory(), "config")
@@ -115,7 +115,7 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
   const [log, time] = [memoryLog(), accelerated(1000)]
   const cluster = await loadCluster({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = kubernetesClusterApi(cluster.value, { namespace: ours, log, time })
+  const api = createClusterApi(cluster.value, { namespace: ours, log, time })
   t.teardown(async () => {
     await api.stop()
     await cluster.value.close()
@@ -127,7 +127,7 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
   await until(() => api.writeCounts().bgpsessionstates.rounds >= 3, "repeated reconciles")
   t.is(warnings().length, 1)
   t.is(api.writeCounts().bgpsessionstates.retries, 0)
-  const definition = definitions.find(({ spec }) => spec.names.kind === kind)
+  const definition = customResourceDefinitions.find(({ spec }) => spec.names.kind === kind)
   await send(server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition, "application/json")
   await until(() => summarize(server) === "node-1.router Active", "written")
 })

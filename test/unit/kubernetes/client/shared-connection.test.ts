@@ -4,8 +4,8 @@ import { once } from "node:events"
 import type { Http2ServerResponse } from "node:http2"
 import net, { type AddressInfo, type Socket } from "node:net"
 import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
-import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { realTime, type Time } from "../../../../kubernetes/client/time.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import {
   certificate,
@@ -17,9 +17,9 @@ import {
 } from "../../../support/kubernetes/client/fake-api.ts"
 
 /** Never starts a second attempt to connect, so that a busy machine does not change the number of connections. */
-const withoutHedging: Time = {
-  ...realTime,
-  after: (ms, run) => (ms >= 1_000 && ms !== 9_000 ? () => {} : realTime.after(ms, run)),
+const withoutHedging: ClientClock = {
+  ...systemClock,
+  after: (ms, run) => (ms >= 1_000 && ms !== 9_000 ? () => {} : systemClock.after(ms, run)),
 }
 const trusting = (cert: string) => ({
   cluster: { "certificate-authority-data": Buffer.from(cert).toString("base64") },
@@ -260,7 +260,7 @@ test("a health check moves the watches off a dead connection, without a reported
   const fake = await fakeApi(pair)
   const gate = await gateBefore(fake)
   const cluster = await connectTo(gate, { ...trusting(pair.cert), time: withoutHedging })
-  const api = kubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog() })
+  const api = createClusterApi(cluster, { namespace: "metallb-system", log: memoryLog() })
   const events: unknown[] = []
   api.watch(
     { nodes: true },

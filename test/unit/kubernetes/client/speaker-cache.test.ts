@@ -1,15 +1,15 @@
 import test from "ava"
-import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { endpointSlices, services } from "../../../../kubernetes/client/collections.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { endpointSliceCollection, serviceCollection } from "../../../../kubernetes/client/collections.ts"
 import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 test("a speaker gets a Service and its endpoints only once it is a LoadBalancer, and then until they are deleted", async (t) => {
   const fake = await fakeApi()
   const metadata = { name: "web", namespace: "shop", labels: { "kubernetes.io/service-name": "web" } }
-  fake.put(services.path, { metadata, spec: { type: "ClusterIP" } })
-  fake.put(endpointSlices.path, { metadata, endpoints: [{ addresses: ["10.0.0.1"] }] })
+  fake.put(serviceCollection.path, { metadata, spec: { type: "ClusterIP" } })
+  fake.put(endpointSliceCollection.path, { metadata, endpoints: [{ addresses: ["10.0.0.1"] }] })
   const cluster = await connectTo(fake)
-  const api = kubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), isSpeaker: true })
+  const api = createClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), isSpeaker: true })
   const events: unknown[] = []
   api.watch(
     { services: true, endpoints: true },
@@ -20,10 +20,10 @@ test("a speaker gets a Service and its endpoints only once it is a LoadBalancer,
     },
   )
   await until(() => events.includes("synced"), "the first lists")
-  for (const type of ["LoadBalancer", "NodePort"]) fake.put(services.path, { metadata, spec: { type } })
-  fake.remove(services.path, "web")
+  for (const type of ["LoadBalancer", "NodePort"]) fake.put(serviceCollection.path, { metadata, spec: { type } })
+  fake.remove(serviceCollection.path, "web")
   await until(() => events.includes("deleted"), "the deletion of the Service")
-  fake.remove(endpointSlices.path, "web")
+  fake.remove(endpointSliceCollection.path, "web")
   await until(() => events.includes(0), "the deletion of the slice")
   t.deepEqual(events, ["synced", "LoadBalancer", 1, "NodePort", "deleted", 0])
   await api.stop()

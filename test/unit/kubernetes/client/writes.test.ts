@@ -1,8 +1,8 @@
 import test, { type ExecutionContext } from "ava"
 import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
-import { kubernetesClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { objectAt } from "../../../../kubernetes/client/json.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { withStatus } from "../../../../kubernetes/client/status-write.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import {
@@ -29,7 +29,7 @@ async function start(t: ExecutionContext, { watching = true } = {}) {
   fake.put(services, web)
   const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
-  const api = kubernetesClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
+  const api = createClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
   t.teardown(async () => {
     await api.stop()
     await cluster.close()
@@ -169,7 +169,7 @@ test("conditions are added and removed beside foreign ones, and lastTransitionTi
     loadBalancer: {},
     conditions: [theirs],
   })
-  t.deepEqual(withStatus(third, write(undefined), 0)["status"], { ...objectAt(third, "status"), loadBalancer: {} })
+  t.deepEqual(withStatus(third, write(undefined), 0)["status"], { ...getObjectAt(third, "status"), loadBalancer: {} })
 })
 
 test("if the watch overtakes a write's response, the next write uses the watched version", async (t) => {

@@ -1,15 +1,15 @@
 import test, { type ExecutionContext } from "ava"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../../api-server/index.ts"
 import { conversions } from "../../../../kubernetes/resources/convert.ts"
-import { definitions } from "../../../../kubernetes/resources/definitions.ts"
+import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 
 /** Validation by the CRDs. Each row has a rule and its error message. */
 
 const namespace = "metallb-system"
-const kinds = new Map(definitions.map(({ spec }) => [spec.names.kind, spec.names.plural]))
+const kinds = new Map(customResourceDefinitions.map(({ spec }) => [spec.names.kind, spec.names.plural]))
 
 async function serverOf(t: ExecutionContext): Promise<EmbeddedApi> {
-  const server = await startEmbeddedApi({ listen: [{}], definitions, conversions })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
   t.teardown(() => server.close())
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   return server
@@ -281,7 +281,7 @@ test("the old version of a peer is served with a warning", async (t) => {
 })
 
 test("printer columns have the right paths, types and priorities", (t) => {
-  const ofMetallb = definitions.filter(({ spec }) => spec.group === "metallb.io")
+  const ofMetallb = customResourceDefinitions.filter(({ spec }) => spec.group === "metallb.io")
   const columns = ofMetallb.flatMap(({ spec: { names, versions } }) =>
     versions.flatMap(({ name: version, additionalPrinterColumns = [] }) =>
       additionalPrinterColumns.map(({ name, jsonPath, type, priority = 0 }) =>
@@ -324,7 +324,7 @@ test("printer columns have the right paths, types and priorities", (t) => {
     "ServiceL2Status v1beta1 | Service Namespace | .status.serviceNamespace | string",
   ])
   t.is(ofMetallb.length, 9)
-  for (const { spec } of definitions) {
+  for (const { spec } of customResourceDefinitions) {
     t.is(spec.scope, "Namespaced")
     for (const { subresources, served } of spec.versions)
       t.deepEqual([subresources, served], [{ status: {} }, true] as never)

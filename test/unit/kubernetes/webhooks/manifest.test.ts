@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
-import { listOf, objectAt } from "../../../../kubernetes/client/json.ts"
+import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { caBundleTargets } from "../../../../kubernetes/certificates/inject.ts"
 import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -10,12 +10,12 @@ const file = new URL("../../../../deploy/webhooks.yaml", import.meta.url)
 const documents = parseAllDocuments(readFileSync(file, "utf8")).map((document): unknown => document.toJS())
 
 test("deploy/webhooks.yaml matches the served webhooks", (t) => {
-  const configuration = documents.find((document) => objectAt(document)["kind"] === "ValidatingWebhookConfiguration")
-  const declared = listOf(objectAt(configuration)["webhooks"]).map((webhook) => {
-    const [rule] = listOf(objectAt(webhook)["rules"]).map((rule) => objectAt(rule))
+  const configuration = documents.find((document) => getObjectAt(document)["kind"] === "ValidatingWebhookConfiguration")
+  const declared = asArray(getObjectAt(configuration)["webhooks"]).map((webhook) => {
+    const [rule] = asArray(getObjectAt(webhook)["rules"]).map((rule) => getObjectAt(rule))
     return {
-      name: objectAt(webhook)["name"],
-      path: objectAt(webhook, "clientConfig", "service")["path"],
+      name: getObjectAt(webhook)["name"],
+      path: getObjectAt(webhook, "clientConfig", "service")["path"],
       groups: rule?.["apiGroups"],
       version: rule?.["apiVersions"],
       resource: rule?.["resources"],
@@ -31,10 +31,10 @@ test("deploy/webhooks.yaml matches the served webhooks", (t) => {
     operations: [...operations],
   }))
   t.deepEqual(declared, answered as unknown as typeof declared)
-  t.true(caBundleTargets.some(({ name }) => name === objectAt(configuration, "metadata")["name"]))
+  t.true(caBundleTargets.some(({ name }) => name === getObjectAt(configuration, "metadata")["name"]))
 })
 
 test("an API server accepts the manifest", async (t) => {
   const { server } = await embeddedCluster(t)
-  for (const document of documents) t.notThrows(() => server.objects.put(objectAt(document)))
+  for (const document of documents) t.notThrows(() => server.objects.put(getObjectAt(document)))
 })

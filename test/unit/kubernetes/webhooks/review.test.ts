@@ -1,6 +1,6 @@
 import test from "ava"
 import type { ConfigurationFacts, ResourceFacts } from "../../../../config/facts.ts"
-import { prepareReview, type ReviewRequest, review } from "../../../../kubernetes/webhooks/review.ts"
+import { prepareReview, type ReviewRequest, reviewAdmission } from "../../../../kubernetes/webhooks/review.ts"
 import type { ConfigurationKind } from "../../../../config/validation-error.ts"
 import type { Operation } from "../../../../kubernetes/webhooks/rules.ts"
 import { bgpNamed, communityNamed, l2Named, node, peerNamed, poolNamed } from "../../../support/configuration.ts"
@@ -175,14 +175,14 @@ for (const [what, kind, object, existing, text] of rows) {
   for (const operation of ["CREATE", "UPDATE"] as const) {
     test(`${operation} ${kind}, ${what}: ${text === undefined ? "allowed" : "denied"}`, (t) => {
       const expected = text === undefined ? { decision: "allowed", warnings: [] } : { decision: "denied", text }
-      t.deepEqual(review(request(kind, operation, object), existing, installNamespace) as unknown, expected)
+      t.deepEqual(reviewAdmission(request(kind, operation, object), existing, installNamespace) as unknown, expected)
     })
   }
 }
 
 test("up to ten errors are reported, with MetalLB's first", (t) => {
   const wrong = poolNamed("p", { addresses: Array.from({ length: 12 }, (_, i) => `bad${i}`) })
-  const denied = review(request("IPAddressPool", "CREATE", wrong), { pools: [] }, installNamespace)
+  const denied = reviewAdmission(request("IPAddressPool", "CREATE", wrong), { pools: [] }, installNamespace)
   if (denied.decision !== "denied") return t.fail("allowed")
   const lines = denied.text.split("\n")
   t.is(lines.length, 11)
@@ -193,7 +193,7 @@ test("up to ten errors are reported, with MetalLB's first", (t) => {
 test("disableMP gives a warning only on creation, and never bypasses validation", (t) => {
   const marked = peerNamed("p", { ...peer, disableMP: true })
   const answer = (operation: Operation, object: ResourceFacts<unknown>) =>
-    review(request("BGPPeer", operation, object), {}, installNamespace)
+    reviewAdmission(request("BGPPeer", operation, object), {}, installNamespace)
   t.deepEqual(answer("CREATE", marked), { decision: "allowed", warnings: [deprecated] })
   t.deepEqual(answer("UPDATE", marked), { decision: "allowed", warnings: [] })
   t.is(answer("CREATE", peerNamed("p", { ...peer, myASN: 0, disableMP: true })).decision, "denied")
@@ -204,7 +204,8 @@ test("disableMP gives a warning only on creation, and never bypasses validation"
 
 test("only an unused BFD profile can be deleted", (t) => {
   const existing = { peers: [peerNamed("p", peer), peerNamed("q", { ...peer, bfdProfile: "fast" })] }
-  const gone = (name: string) => review(request("BFDProfile", "DELETE", plain(name)), existing, installNamespace)
+  const gone = (name: string) =>
+    reviewAdmission(request("BFDProfile", "DELETE", plain(name)), existing, installNamespace)
   t.deepEqual(gone("fast"), { decision: "denied", text: "failed to delete BFDProfile fast, used by BGPPeer q" })
   t.deepEqual(gone("slow"), { decision: "allowed", warnings: [] })
 })
@@ -214,13 +215,13 @@ test("two BGPPeers with one address get a warning, and are denied in the FRR mod
   const existing = { peers: [peerNamed("a", spec)], nodes: [node("n1")] }
   const create = (more: object) => request("BGPPeer", "CREATE", peerNamed("b", { ...spec, ...more }))
   t.regex(
-    JSON.stringify(review(create({}), existing, installNamespace)),
+    JSON.stringify(reviewAdmission(create({}), existing, installNamespace)),
     /"allowed".*BGPPeers a and b both connect to 192.0.2.1/,
   )
   for (const more of [{ vrf: "red" }, { nodeSelectors: [{ matchLabels: { rack: "2" } }] }])
-    t.deepEqual(review(create(more), existing, installNamespace), { decision: "allowed", warnings: [] })
+    t.deepEqual(reviewAdmission(create(more), existing, installNamespace), { decision: "allowed", warnings: [] })
   const peerAddress = "192.0.2.2"
   for (const mode of ["frr", "frr-k8s"] as const)
     for (const more of [{}, { peerAddress, myASN: 3 }, { peerAddress, routerID: "1.1.1.1" }])
-      t.regex(JSON.stringify(review(create(more), existing, installNamespace, mode)), /"denied".*FRR mode/)
+      t.regex(JSON.stringify(reviewAdmission(create(more), existing, installNamespace, mode)), /"denied".*FRR mode/)
 })

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from "ava"
 import type { KeyPair } from "../../../../kubernetes/certificates/certificates.ts"
 import { issueCertificates } from "../../../../kubernetes/certificates/issue.ts"
 import { rotateCertificates } from "../../../../kubernetes/certificates/rotation.ts"
-import { objectAt, textOf } from "../../../../kubernetes/client/json.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import {
   connectTo,
   fakeApi,
@@ -27,7 +27,7 @@ const configuration = {
     clientConfig: { service: { namespace: ours, name: "metallb-webhook-service", path: `/${name}` } },
   })),
 }
-const pem = (base64: unknown) => Buffer.from(textOf(base64), "base64").toString()
+const pem = (base64: unknown) => Buffer.from(asString(base64), "base64").toString()
 
 async function start(t: ExecutionContext, { configured = true } = {}) {
   const { server, client, log, time } = await embeddedCluster(t)
@@ -43,14 +43,14 @@ async function start(t: ExecutionContext, { configured = true } = {}) {
     return { served, rotation }
   }
   const secret = () => server.objects.get("v1", "Secret", secretName, ours)
-  const data = (file: string) => pem(objectAt(secret(), "data")[file])
+  const data = (file: string) => pem(getObjectAt(secret(), "data")[file])
   const bundles = () => {
     const { apiVersion, kind, metadata } = configuration
     const webhooks = (server.objects.get(apiVersion, kind, metadata.name)?.["webhooks"] ?? []) as readonly unknown[]
     const definition = server.objects.get("apiextensions.k8s.io/v1", "CustomResourceDefinition", "bgppeers.metallb.io")
     return [
-      ...webhooks.map((webhook) => pem(objectAt(webhook, "clientConfig")["caBundle"])),
-      pem(objectAt(definition, "spec", "conversion", "webhook", "clientConfig")["caBundle"]),
+      ...webhooks.map((webhook) => pem(getObjectAt(webhook, "clientConfig")["caBundle"])),
+      pem(getObjectAt(definition, "spec", "conversion", "webhook", "clientConfig")["caBundle"]),
     ]
   }
   return { server, log, time, rotate, secret, data, bundles }
@@ -70,10 +70,12 @@ test("a first start creates the Secret and a serving certificate, and puts the C
   const [ca, cert] = [new X509Certificate(data("ca.crt")), new X509Certificate(data("tls.crt"))]
   t.true(cert.verify(ca.publicKey))
   t.is(cert.checkHost(dnsName), dnsName)
-  const managers = (object: unknown) => JSON.stringify(objectAt(object, "metadata")["managedFields"])
+  const managers = (object: unknown) => JSON.stringify(getObjectAt(object, "metadata")["managedFields"])
   t.regex(managers(secret()), /"manager":"MetalLB"/)
   t.false(
-    log.lines.some((line) => line.includes("PRIVATE") || line.includes(String(objectAt(secret(), "data")["ca.key"]))),
+    log.lines.some(
+      (line) => line.includes("PRIVATE") || line.includes(String(getObjectAt(secret(), "data")["ca.key"])),
+    ),
   )
   const definition = server.objects.get("apiextensions.k8s.io/v1", "CustomResourceDefinition", "bgppeers.metallb.io")
   t.is(JSON.stringify(definition?.["spec"]).match(/caBundle/g)?.length, 1)
@@ -89,7 +91,7 @@ test("MetalLB's empty Secret is filled, and its other keys stay", async (t) => {
   })
   const { served } = await rotate()
   await until(() => served.length > 0, "served")
-  t.is(objectAt(secret(), "metadata", "labels")["app"], "metallb")
+  t.is(getObjectAt(secret(), "metadata", "labels")["app"], "metallb")
   t.is(data("other"), "x")
 })
 
@@ -108,12 +110,12 @@ test("valid certificates are used without a write", async (t) => {
       "tls.key": encoded(own.key.reveal()),
     },
   })
-  const before = objectAt(secret(), "metadata")["resourceVersion"]
+  const before = getObjectAt(secret(), "metadata")["resourceVersion"]
   const { served, rotation } = await rotate()
   await until(() => served.length > 0, "served")
   t.is(served[0]?.cert, own.cert)
   await until(() => rotation.counts().active + rotation.counts().depth === 0, "at rest")
-  t.is(objectAt(secret(), "metadata")["resourceVersion"], before)
+  t.is(getObjectAt(secret(), "metadata")["resourceVersion"], before)
   t.false(log.lines.some((line) => line.includes("new webhook certificates")))
 })
 
@@ -128,7 +130,7 @@ test("an overwritten CA bundle, Secret or server certificate is repaired", async
 
   const name = { name: secretName, namespace: ours }
   const present = server.objects.get("v1", "Secret", secretName, ours)
-  const { "tls.key": _, ...rest } = objectAt(present, "data")
+  const { "tls.key": _, ...rest } = getObjectAt(present, "data")
   server.objects.put({ apiVersion: "v1", kind: "Secret", metadata: name, type: "Opaque", data: rest })
   await until(() => served.length > 1, "a new server certificate")
   t.is(data("ca.crt"), ca, "by the same CA")

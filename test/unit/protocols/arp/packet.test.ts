@@ -3,10 +3,10 @@ import fc from "fast-check"
 import {
   type ArpError,
   type ArpPacket,
-  arpFrame,
+  buildArpFrame,
   decodeArp,
   encodeArp,
-  operations,
+  arpOperations,
 } from "../../../../protocols/arp/packet.ts"
 import { decodeFrame, encodeFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
 import { broadcastMac, formatMac, isGroupMac, parseMac } from "../../../../protocols/ethernet/mac.ts"
@@ -25,7 +25,7 @@ const table: readonly { name: string; hex: string; destination: Uint8Array; sour
       destination: broadcastMac,
       source: a,
       packet: {
-        operation: operations.request,
+        operation: arpOperations.request,
         senderMac: a,
         senderIp: ip("10.9.0.1"),
         targetMac: none,
@@ -38,7 +38,7 @@ const table: readonly { name: string; hex: string; destination: Uint8Array; sour
       destination: a,
       source: b,
       packet: {
-        operation: operations.reply,
+        operation: arpOperations.reply,
         senderMac: b,
         senderIp: ip("10.9.0.2"),
         targetMac: a,
@@ -51,7 +51,7 @@ const table: readonly { name: string; hex: string; destination: Uint8Array; sour
       destination: broadcastMac,
       source: a,
       packet: {
-        operation: operations.request,
+        operation: arpOperations.request,
         senderMac: a,
         senderIp: ip("10.9.0.1"),
         targetMac: broadcastMac,
@@ -67,7 +67,7 @@ for (const { name, hex, destination, source, packet } of table) {
     t.deepEqual([frame.value.destination, frame.value.source], [destination, source])
     t.is(frame.value.etherType, etherTypes.arp)
     t.deepEqual(decodeArp(frame.value.payload), { ok: true, value: packet })
-    const written = arpFrame(destination, source, packet)
+    const written = buildArpFrame(destination, source, packet)
     t.is(written.length, 60)
     t.deepEqual(written.subarray(0, 42), bytes(hex).subarray(0, 42))
     t.true(written.subarray(42).every((byte) => byte === 0))

@@ -1,8 +1,8 @@
 import test from "ava"
 import fc from "fast-check"
-import { gratuitousFrames } from "../../../../protocols/arp/gratuitous.ts"
-import { arpFrame, decodeArp, operations } from "../../../../protocols/arp/packet.ts"
-import { type ArpVerdict, respond } from "../../../../protocols/arp/respond.ts"
+import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
+import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
+import { type ArpVerdict, respondToArp } from "../../../../protocols/arp/respond.ts"
 import type { ResponderTable } from "../../../../protocols/ethernet/answers.ts"
 import { decodeFrame } from "../../../../protocols/ethernet/frame.ts"
 import { broadcastMac } from "../../../../protocols/ethernet/mac.ts"
@@ -16,8 +16,8 @@ const answers: ResponderTable = new Map([
 ])
 
 const request = (targetIp: string, change: { to?: Uint8Array; operation?: number; senderIp?: string } = {}) =>
-  arpFrame(change.to ?? broadcastMac, clientMac, {
-    operation: change.operation ?? operations.request,
+  buildArpFrame(change.to ?? broadcastMac, clientMac, {
+    operation: change.operation ?? arpOperations.request,
     senderMac: clientMac,
     senderIp: ip(change.senderIp ?? "10.9.0.1"),
     targetMac: new Uint8Array(6),
@@ -34,10 +34,10 @@ function replyIn(verdict: ArpVerdict) {
 }
 
 test("a captured request for an announced address is answered with the interface's MAC", (t) => {
-  t.deepEqual(replyIn(respond(bytes(captured.request), ours, answers)), {
+  t.deepEqual(replyIn(respondToArp(bytes(captured.request), ours, answers)), {
     destination: clientMac,
     source: ours,
-    operation: operations.reply,
+    operation: arpOperations.reply,
     senderMac: ours,
     senderIp: ip("10.9.0.2"),
     targetMac: clientMac,
@@ -48,20 +48,20 @@ test("a captured request for an announced address is answered with the interface
 test("the reply goes to the ARP sender address, not to the frame's source", (t) => {
   const relayed = request("10.9.0.2")
   relayed.set(mac("02:00:00:00:00:99"), 6)
-  t.deepEqual(replyIn(respond(relayed, ours, answers)).destination, clientMac)
+  t.deepEqual(replyIn(respondToArp(relayed, ours, answers)).destination, clientMac)
 })
 
 test("a unicast request is answered", (t) => {
-  t.deepEqual(replyIn(respond(request("10.9.0.2", { to: ours }), ours, answers)).senderMac, ours)
+  t.deepEqual(replyIn(respondToArp(request("10.9.0.2", { to: ours }), ours, answers)).senderMac, ours)
 })
 
 test("an ARP Probe from 0.0.0.0 is answered (RFC 5227)", (t) => {
-  t.is(replyIn(respond(request("10.9.0.2", { senderIp: "0.0.0.0" }), ours, answers)).targetIp, ip("0.0.0.0"))
+  t.is(replyIn(respondToArp(request("10.9.0.2", { senderIp: "0.0.0.0" }), ours, answers)).targetIp, ip("0.0.0.0"))
 })
 
 test("a reply shares no memory with the request", (t) => {
   const frame = request("10.9.0.2")
-  const verdict = respond(frame, ours, answers)
+  const verdict = respondToArp(frame, ours, answers)
   frame.fill(0)
   t.deepEqual(replyIn(verdict).targetMac, clientMac)
 })
@@ -80,7 +80,7 @@ const another = mac("02:00:00:00:00:dd")
 const drops: readonly [name: string, frame: Uint8Array, verdict: ArpVerdict][] = [
   [
     "a reply",
-    request("10.9.0.2", { operation: operations.reply }),
+    request("10.9.0.2", { operation: arpOperations.reply }),
     { decision: "drop", reason: "arp-reply", operation: 2 },
   ],
   ["a reverse request", request("10.9.0.2", { operation: 3 }), { decision: "drop", reason: "arp-reply", operation: 3 }],
@@ -119,14 +119,14 @@ const drops: readonly [name: string, frame: Uint8Array, verdict: ArpVerdict][] =
   ],
 ]
 for (const [name, frame, verdict] of drops) {
-  test(`${name} is dropped with a reason`, (t) => t.deepEqual(respond(frame, ours, answers), verdict))
+  test(`${name} is dropped with a reason`, (t) => t.deepEqual(respondToArp(frame, ours, answers), verdict))
 }
 
 test("a frame with another EtherType is dropped", (t) => {
   const frame = request("10.9.0.2")
   frame[12] = 0x81
   frame[13] = 0x00
-  t.deepEqual(respond(frame, ours, answers), { decision: "drop", reason: "ether-type", actual: 0x8100 })
+  t.deepEqual(respondToArp(frame, ours, answers), { decision: "drop", reason: "ether-type", actual: 0x8100 })
 })
 
 test("arbitrary bytes never throw, and only announced addresses get a reply", (t) => {
@@ -137,7 +137,7 @@ test("arbitrary bytes never throw, and only announced addresses get a reply", (t
   )
   fc.assert(
     fc.property(frames, (frame) => {
-      const verdict = respond(frame, ours, answers)
+      const verdict = respondToArp(frame, ours, answers)
       return verdict.decision === "drop" || verdict.target === "10.9.0.2"
     }),
   )
@@ -145,9 +145,9 @@ test("arbitrary bytes never throw, and only announced addresses get a reply", (t
 })
 
 test("an announcement is a gratuitous request and a gratuitous reply, both broadcast (RFC 5227 §3)", (t) => {
-  const [target, replied] = gratuitousFrames(clientMac, ip("10.9.0.1"))
+  const [target, replied] = buildGratuitousArpFrames(clientMac, ip("10.9.0.1"))
   t.deepEqual(target.subarray(0, 42), bytes(captured.gratuitous).subarray(0, 42))
   const expected = target.slice()
-  expected[21] = operations.reply
+  expected[21] = arpOperations.reply
   t.deepEqual(replied, expected)
 })

@@ -1,8 +1,8 @@
 import test from "ava"
 import fc from "fast-check"
-import { type DecodeError, decode, encode, type Packet, packetLength } from "../../../../protocols/bfd/packet.ts"
+import { type BfdDecodeError, decode, encode, type BfdPacket, packetLength } from "../../../../protocols/bfd/packet.ts"
 
-const down: Packet = {
+const down: BfdPacket = {
   diagnostic: 0,
   state: "down",
   poll: false,
@@ -17,7 +17,7 @@ const down: Packet = {
   requiredMinEchoRxUs: 0,
 }
 
-const rows: readonly (readonly [name: string, packet: Packet, hex: string])[] = [
+const rows: readonly (readonly [name: string, packet: BfdPacket, hex: string])[] = [
   ["the first packet of a session", down, "2040 0318 0a0b0c0d 00000000 000f4240 000493e0 00000000"],
   [
     "poll, Up, echo offered",
@@ -77,7 +77,7 @@ test("every truncation is rejected", (t) => {
   }
 })
 
-const refusals: readonly (readonly [name: string, bytes: Uint8Array, error: DecodeError])[] = [
+const refusals: readonly (readonly [name: string, bytes: Uint8Array, error: BfdDecodeError])[] = [
   ["version 0", withBytes([0, 0x00]), { kind: "bad-version", actual: 0 }],
   ["a length below the header", withBytes([3, 23]), { kind: "bad-length", length: 23, payload: 24 }],
   ["a length beyond the payload", withBytes([3, 25]), { kind: "bad-length", length: 25, payload: 24 }],

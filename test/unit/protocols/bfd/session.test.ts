@@ -1,17 +1,23 @@
 import test from "ava"
 import fc from "fast-check"
-import type { Packet, State } from "../../../../protocols/bfd/packet.ts"
-import { type Effect, type Event, adminDownLingerMs, newSession, step } from "../../../../protocols/bfd/session.ts"
-import type { Session, Settings } from "../../../../protocols/bfd/state.ts"
-import { detectionTimeUs } from "../../../../protocols/bfd/timing.ts"
+import type { BfdPacket, State } from "../../../../protocols/bfd/packet.ts"
+import {
+  type Effect,
+  type Event,
+  computeAdminDownLingerMs,
+  createSession,
+  step,
+} from "../../../../protocols/bfd/session.ts"
+import type { Session, BfdSettings } from "../../../../protocols/bfd/state.ts"
+import { computeDetectionTimeUs } from "../../../../protocols/bfd/timing.ts"
 
-const settings: Settings = { desiredMinTxUs: 50_000, requiredMinRxUs: 60_000, detectMultiplier: 3, passive: false }
+const settings: BfdSettings = { desiredMinTxUs: 50_000, requiredMinRxUs: 60_000, detectMultiplier: 3, passive: false }
 /** With this random value, the jitter is zero except for rounding. */
 const full = 2 ** 32 - 1
 const ours = 11
 const theirs = 22
 
-const packet = (state: State, more: Partial<Packet> = {}): Packet => ({
+const packet = (state: State, more: Partial<BfdPacket> = {}): BfdPacket => ({
   diagnostic: 0,
   state,
   poll: false,
@@ -26,7 +32,10 @@ const packet = (state: State, more: Partial<Packet> = {}): Packet => ({
   requiredMinEchoRxUs: 0,
   ...more,
 })
-const receive = (state: State, more: Partial<Packet> = {}): Event => ({ kind: "received", packet: packet(state, more) })
+const receive = (state: State, more: Partial<BfdPacket> = {}): Event => ({
+  kind: "received",
+  packet: packet(state, more),
+})
 const expire = (timer: "transmit" | "detect" | "echo" | "echo-detect"): Event => ({ kind: "timer", timer })
 
 /** Formats an effect as one readable line. */
@@ -61,14 +70,14 @@ function run(from: Session, ...events: readonly Event[]): { session: Session; di
 }
 
 const enable: Event = { kind: "enable" }
-const started = (more: Partial<Settings> = {}): Session =>
-  run(newSession({ ...settings, ...more }, ours), enable).session
+const started = (more: Partial<BfdSettings> = {}): Session =>
+  run(createSession({ ...settings, ...more }, ours), enable).session
 /** Returns a session that is Up and has finished its Poll Sequence. */
-const up = (more: Partial<Settings> = {}, peer: Partial<Packet> = {}): Session =>
+const up = (more: Partial<BfdSettings> = {}, peer: Partial<BfdPacket> = {}): Session =>
   run(started(more), receive("down", peer), receive("up", peer), receive("up", { final: true, ...peer })).session
 
 test("§6.8.3: a session that is not Up sends at most once a second", (t) => {
-  t.deepEqual(run(newSession(settings, ours), enable).did, [
+  t.deepEqual(run(createSession(settings, ours), enable).did, [
     "admin-down -> down",
     "send down diag 0 tx 1000 rx 60 to 0",
     "transmit in 1000",
@@ -115,7 +124,7 @@ const cells: readonly (readonly [from: State, heard: State, to: State])[] = [
   ["up", "up", "up"],
 ]
 const startOf: Readonly<Record<State, () => Session>> = {
-  "admin-down": () => newSession(settings, ours),
+  "admin-down": () => createSession(settings, ours),
   down: () => started(),
   init: () => run(started(), receive("down")).session,
   up: () => up(),
@@ -140,15 +149,15 @@ test("§6.8.6: the diagnostic of a session that the peer took down is 3", (t) =>
 
 test("§6.8.4: after the detection time, the session is Down with diagnostic 1 and clears the remote discriminator", (t) => {
   const before = up()
-  t.is(detectionTimeUs(before), 5 * 100_000)
+  t.is(computeDetectionTimeUs(before), 5 * 100_000)
   const { did, session } = run(before, expire("detect"))
   t.deepEqual(did, ["up -> down", "send down diag 1 tx 1000 rx 60 to 0", "transmit in 1000"])
   t.is(session.remote, undefined)
 })
 
 test("§6.8.4: the detection time uses the larger of the peer's TX interval and the local RX interval", (t) => {
-  t.is(detectionTimeUs(up({ requiredMinRxUs: 400_000 })), 5 * 400_000)
-  t.is(detectionTimeUs(up({}, { desiredMinTxUs: 700_000 })), 5 * 700_000)
+  t.is(computeDetectionTimeUs(up({ requiredMinRxUs: 400_000 })), 5 * 400_000)
+  t.is(computeDetectionTimeUs(up({}, { desiredMinTxUs: 700_000 })), 5 * 700_000)
 })
 
 test("§6.8.7: the transmit interval is the larger of both, reduced by up to 25 % of jitter", (t) => {
@@ -187,7 +196,7 @@ test("§6.8.7: a Poll is answered at once, without respect to timer or state, wi
 })
 
 test("§6.1: a passive session sends only while it receives packets", (t) => {
-  const first = run(newSession({ ...settings, passive: true }, ours), enable)
+  const first = run(createSession({ ...settings, passive: true }, ours), enable)
   t.deepEqual(first.did, ["admin-down -> down"])
   const received = run(first.session, receive("down", { yourDiscriminator: 0 }))
   t.true(received.did.includes("transmit in 1000"))
@@ -201,7 +210,7 @@ test("§6.8.3: a longer TX interval waits for the Final, and a longer RX interva
     settings: { ...settings, desiredMinTxUs: 200_000, requiredMinRxUs: 200_000 },
   })
   t.deepEqual(result.did, [`send up P diag 0 tx 200 rx 200 to ${theirs}`, "transmit in 50"])
-  t.is(detectionTimeUs(result.session), 5 * 200_000)
+  t.is(computeDetectionTimeUs(result.session), 5 * 200_000)
   t.deepEqual(run(result.session, expire("transmit")).did, [
     `send up P diag 0 tx 200 rx 200 to ${theirs}`,
     "transmit in 50",
@@ -217,8 +226,8 @@ test("§6.8.3: a shorter TX interval applies at once, and a shorter RX interval 
     settings: { ...settings, desiredMinTxUs: 50_000, requiredMinRxUs: 150_000 },
   })
   t.deepEqual(result.did, [`send up P diag 0 tx 50 rx 150 to ${theirs}`, "transmit in 50"])
-  t.is(detectionTimeUs(result.session), 5 * 200_000)
-  t.is(detectionTimeUs(run(result.session, receive("up", { final: true })).session), 5 * 150_000)
+  t.is(computeDetectionTimeUs(result.session), 5 * 200_000)
+  t.is(computeDetectionTimeUs(run(result.session, receive("up", { final: true })).session), 5 * 150_000)
 })
 
 test("§6.5: a change during a Poll Sequence starts another", (t) => {
@@ -236,8 +245,8 @@ test("unchanged settings send nothing, and a new multiplier is sent immediately 
 })
 
 test("§6.8.16: AdminDown is sent immediately with diagnostic 7, and for the peer's detection time", (t) => {
-  t.is(adminDownLingerMs(up()), 150)
-  t.is(adminDownLingerMs(started()), 0)
+  t.is(computeAdminDownLingerMs(up()), 150)
+  t.is(computeAdminDownLingerMs(started()), 0)
   const { did, session } = run(up(), { kind: "disable" })
   t.deepEqual(did, [
     "up -> admin-down",

@@ -1,13 +1,13 @@
 import test from "ava"
 import fc from "fast-check"
-import { bestPaths, type PathCandidate } from "../../../../protocols/bgp/best-path.ts"
-import type { InRoute } from "../../../../protocols/bgp/rib-in.ts"
+import { selectBestPaths, type PathCandidate } from "../../../../protocols/bgp/best-path.ts"
+import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
 
 const prefix = parsePrefix("10.0.0.0/8")
 if (prefix === undefined) throw new Error("no prefix")
-const base: InRoute = {
+const base: ReceivedRoute = {
   prefix,
   nextHop: "192.0.2.2" as Ip,
   asPath: [{ type: "sequence", asns: [64513] }],
@@ -15,14 +15,14 @@ const base: InRoute = {
   med: 0,
   localPref: 100,
 }
-const by = (peer: string, route: Partial<InRoute> = {}, more: Partial<PathCandidate> = {}): PathCandidate => ({
+const by = (peer: string, route: Partial<ReceivedRoute> = {}, more: Partial<PathCandidate> = {}): PathCandidate => ({
   route: { ...base, ...route },
   peer,
   external: true,
   peerRouterId: "192.0.2.9" as Ip,
   ...more,
 })
-const through = (...asns: number[]): InRoute["asPath"] => [{ type: "sequence", asns }]
+const through = (...asns: number[]): ReceivedRoute["asPath"] => [{ type: "sequence", asns }]
 
 for (const [rule, candidates, want] of [
   ["no peer has it", [], []],
@@ -53,7 +53,7 @@ for (const [rule, candidates, want] of [
   ["and by name", [by("z"), by("y")], ["y", "z"]],
 ] as const satisfies readonly (readonly [string, readonly PathCandidate[], readonly string[]])[])
   test(rule, (t) => {
-    const names: readonly string[] = bestPaths(candidates).map(({ peer }) => peer)
+    const names: readonly string[] = selectBestPaths(candidates).map(({ peer }) => peer)
     t.deepEqual(names, want)
   })
 
@@ -74,7 +74,9 @@ test("the result does not depend on the order of the paths", (t) => {
       some.chain((all) => fc.tuple(fc.constant(all), fc.shuffledSubarray(all, { minLength: all.length }))),
       ([all, other]) => {
         const made = (list: typeof all) =>
-          bestPaths(list.map(({ peer, route, external }) => by(peer, route as Partial<InRoute>, { external })))
+          selectBestPaths(
+            list.map(({ peer, route, external }) => by(peer, route as Partial<ReceivedRoute>, { external })),
+          )
         const names = (list: typeof all) => made(list).map(({ peer }) => peer)
         t.deepEqual(names(all), names(other))
         t.is(names(all).length === 0, all.length === 0)

@@ -1,6 +1,6 @@
 import test from "ava"
 import { decodeCapability } from "../../../../protocols/bgp/capability.ts"
-import { capabilityCodeOf, describeCapability } from "../../../../protocols/bgp/capability-text.ts"
+import { getCapabilityCode, describeCapability } from "../../../../protocols/bgp/capability-text.ts"
 import { hex } from "./goldens.ts"
 
 for (const [code, value, text] of [
@@ -27,5 +27,5 @@ for (const [code, value, text] of [
     const capability = decodeCapability(code, hex(value))
     if (typeof capability === "string") return t.fail(capability)
     t.is(describeCapability(capability), text)
-    t.is(capabilityCodeOf(capability), code)
+    t.is(getCapabilityCode(capability), code)
   })

@@ -1,14 +1,14 @@
 import test from "ava"
 import { resolveCollision, type Collision } from "../../../../protocols/bgp/collision.ts"
 import type { NegotiatedParameters } from "../../../../protocols/bgp/negotiation.ts"
-import { newSession, type Session, type State } from "../../../../protocols/bgp/session.ts"
+import { createSession, type Session, type State } from "../../../../protocols/bgp/session.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 
 const config = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1000, maxMs: 120_000 } } as const
 const session = (state: State, ours = "10.0.0.1", theirs = "10.0.0.2", peerASN = 64513): Session => {
   const negotiated = { peerIdentifier: theirs as Ip, peerASN } as NegotiatedParameters
   const open = state === "open-confirm" || state === "established"
-  return { ...newSession(config), started: true, state, identifier: ours as Ip, ...(open ? { negotiated } : {}) }
+  return { ...createSession(config), started: true, state, identifier: ours as Ip, ...(open ? { negotiated } : {}) }
 }
 
 const states: readonly State[] = ["idle", "connect", "active", "open-sent", "open-confirm", "established"]

@@ -4,9 +4,15 @@ import { describeCapability } from "../../../../protocols/bgp/capability-text.ts
 import { takeFrames } from "../../../../protocols/bgp/framing.ts"
 import { acceptOpen } from "../../../../protocols/bgp/negotiation.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { decode, encode, headerLength, maximumLength, type ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
-import { type Event, newSession, type Session, step } from "../../../../protocols/bgp/session.ts"
-import { routesIn } from "../../../../protocols/bgp/update.ts"
+import {
+  decode,
+  encode,
+  headerLength,
+  maxMessageLength,
+  type ReceivedMessage,
+} from "../../../../protocols/bgp/packet.ts"
+import { type Event, createSession, type Session, step } from "../../../../protocols/bgp/session.ts"
+import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { captured, hex, metallb, recorded, toHex } from "./goldens.ts"
 import { Mutations } from "./mutations.ts"
@@ -17,7 +23,7 @@ function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
   if (decoded.ok) return usable(decoded.value)
   const { code, subcode, data, reasons } = decoded.error
   const answer = encode({ kind: "notification", code, subcode, data }, { fourOctet })
-  return reasons.length > 0 && answer.length <= maximumLength && decode(answer, { fourOctet }).ok
+  return reasons.length > 0 && answer.length <= maxMessageLength && decode(answer, { fourOctet }).ok
 }
 
 const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "192.0.2.1" as Ip } as const
@@ -32,7 +38,7 @@ function usable(message: ReceivedMessage): boolean {
     case "notification":
       return printable(describeNotification(message))
     case "update": {
-      const { announced, withdrawn } = routesIn(message)
+      const { announced, withdrawn } = extractRoutes(message)
       return [...announced, ...withdrawn].every(({ text }) => text.includes("/"))
     }
     case "keepalive":
@@ -61,7 +67,7 @@ test("decoding an arbitrary body after a valid header never throws", (t) => {
   fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 6 }),
-      fc.uint8Array({ maxLength: maximumLength - headerLength }),
+      fc.uint8Array({ maxLength: maxMessageLength - headerLength }),
       fc.boolean(),
       (type, body, fourOctet) => survives(framed(type, body), fourOctet),
     ),
@@ -103,7 +109,7 @@ test(`${runs} mutated messages each decode or give a NOTIFICATION, and none thro
 test(`${runs / 10} mutated messages as a chunked stream leave the session in a valid state with bounded buffers`, (t) => {
   t.timeout(3_600_000)
   const mutations = new Mutations(seed ^ 0x5bd1e995, goldens)
-  let session: Session = newSession({
+  let session: Session = createSession({
     myASN: 65000,
     peerASN: "external",
     holdSeconds: 90,

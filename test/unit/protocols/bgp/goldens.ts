@@ -1,4 +1,4 @@
-import { endOfRib, type Update } from "../../../../protocols/bgp/update.ts"
+import { buildEndOfRib, type Update } from "../../../../protocols/bgp/update.ts"
 import type { Message } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { type Prefix, parsePrefix } from "../../../../protocols/prefix.ts"
@@ -308,7 +308,7 @@ export const captured: readonly { readonly name: string; readonly message: Messa
   },
   {
     name: "End-of-RIB of IPv6",
-    message: endOfRib("ipv6"),
+    message: buildEndOfRib("ipv6"),
     hex: "001d0200000006800f03000201",
   },
   {

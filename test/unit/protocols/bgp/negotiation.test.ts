@@ -2,8 +2,8 @@ import test from "ava"
 import { acceptOpen, type NegotiatedParameters } from "../../../../protocols/bgp/negotiation.ts"
 import { type CapabilityOffer, buildOpen } from "../../../../protocols/bgp/open.ts"
 import { decode, encode } from "../../../../protocols/bgp/packet.ts"
-import { describeNotification, hardReset, notification } from "../../../../protocols/bgp/notification.ts"
-import { type Event, newSession, type Session, type SessionOffer, step } from "../../../../protocols/bgp/session.ts"
+import { describeNotification, toHardReset, createNotification } from "../../../../protocols/bgp/notification.ts"
+import { type Event, createSession, type Session, type SessionOffer, step } from "../../../../protocols/bgp/session.ts"
 import { ip } from "./goldens.ts"
 
 const everything: CapabilityOffer = {
@@ -69,7 +69,7 @@ const up: readonly Event[] = [
 const established = (): Session =>
   up.reduce<Session>(
     (session, event) => step(session, event, full)[0],
-    newSession({ myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 }, offer }),
+    createSession({ myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 }, offer }),
   )
 
 const refresh = (afi: number, safi: number, subtype: number): Event => ({
@@ -89,7 +89,7 @@ test("RFC 2918 §4: a ROUTE-REFRESH applies only to a negotiated family", (t) =>
 
 test("RFC 8538 §3: a final shutdown is a Hard Reset, and a configuration change keeps the routes", (t) => {
   const sent = (code: number, subcode: number): string => {
-    const [effect] = step(established(), { kind: "stop", notification: notification(code, subcode) }, full)[1]
+    const [effect] = step(established(), { kind: "stop", notification: createNotification(code, subcode) }, full)[1]
     return effect?.kind === "send" && effect.message.kind === "notification" ? describeNotification(effect.message) : ""
   }
   t.is(sent(6, 2), "Cease/Hard Reset (Cease/Administrative Shutdown)")
@@ -98,15 +98,15 @@ test("RFC 8538 §3: a final shutdown is a Hard Reset, and a configuration change
 })
 
 test("RFC 8538 §3.1: the NOTIFICATION inside a Hard Reset is shown if it is valid", (t) => {
-  t.is(describeNotification(hardReset(notification(6, 9))), "Cease/Hard Reset")
-  t.is(describeNotification(notification(6, 9)), "Cease/Hard Reset")
-  t.is(describeNotification(notification(6, 9, Uint8Array.of(4, 0))), "Cease/Hard Reset (Hold Timer Expired)")
+  t.is(describeNotification(toHardReset(createNotification(6, 9))), "Cease/Hard Reset")
+  t.is(describeNotification(createNotification(6, 9)), "Cease/Hard Reset")
+  t.is(describeNotification(createNotification(6, 9, Uint8Array.of(4, 0))), "Cease/Hard Reset (Hold Timer Expired)")
 })
 
 test("a session over IPv6 requires a fallback BGP Identifier", (t) => {
   const config = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 } }
   const identifier = (event: Event, more = {}): unknown => {
-    const [connecting] = step(newSession({ ...config, ...more }), { kind: "start" }, full)
+    const [connecting] = step(createSession({ ...config, ...more }), { kind: "start" }, full)
     const [effect] = step(connecting, event, full)[1]
     return effect?.kind === "send" && effect.message.kind === "open" ? effect.message.identifier : effect?.kind
   }

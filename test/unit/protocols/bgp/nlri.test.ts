@@ -1,8 +1,14 @@
 import test from "ava"
 import fc from "fast-check"
-import { canonicalIpv4Prefix, decodeNlri, nlriBytes, nlriLength, writeNlri } from "../../../../protocols/bgp/nlri.ts"
+import {
+  parseCanonicalIpv4Prefix,
+  decodeNlri,
+  encodeNlri,
+  getNlriLength,
+  writeNlri,
+} from "../../../../protocols/bgp/nlri.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
-import { parsePrefix, prefixAround } from "../../../../protocols/prefix.ts"
+import { parsePrefix, toEnclosingPrefix } from "../../../../protocols/prefix.ts"
 import { hex, toHex } from "./goldens.ts"
 
 const someNumber = fc.nat({ max: 0xffff_ffff })
@@ -11,7 +17,9 @@ const someLength = fc.integer({ min: 0, max: 32 })
 test("the fast parser agrees with the strict one on canonical text and on near misses", (t) => {
   const octet = fc.oneof(fc.nat({ max: 300 }).map(String), fc.constantFrom("00", "01", "", "1e2", " 1", "-1"))
   const text = fc.oneof(
-    fc.tuple(someNumber, someLength).map(([n, length]) => prefixAround(ipFromNumber(BigInt(n), "ipv4"), length).text),
+    fc
+      .tuple(someNumber, someLength)
+      .map(([n, length]) => toEnclosingPrefix(ipFromNumber(BigInt(n), "ipv4"), length).text),
     fc
       .tuple(octet, octet, octet, octet, fc.oneof(someLength.map(String), fc.constantFrom("33", "08", "", "a")))
       .map(([a, b, c, d, length]) => `${a}.${b}.${c}.${d}/${length}`),
@@ -21,7 +29,7 @@ test("the fast parser agrees with the strict one on canonical text and on near m
     fc.property(text, (one) => {
       const strict = parsePrefix(one)
       const want = strict !== undefined && strict.text === one && strict.family === "ipv4" ? strict : undefined
-      t.deepEqual(canonicalIpv4Prefix(one), want, one)
+      t.deepEqual(parseCanonicalIpv4Prefix(one), want, one)
     }),
     { numRuns: 3000 },
   )
@@ -30,8 +38,8 @@ test("the fast parser agrees with the strict one on canonical text and on near m
 test("RFC 4271 §4.3: a prefix round-trips with the minimum number of octets", (t) => {
   fc.assert(
     fc.property(someNumber, someLength, (n, length) => {
-      const prefix = prefixAround(ipFromNumber(BigInt(n), "ipv4"), length)
-      const bytes = new Uint8Array(nlriLength(prefix) + 1).fill(0xa5)
+      const prefix = toEnclosingPrefix(ipFromNumber(BigInt(n), "ipv4"), length)
+      const bytes = new Uint8Array(getNlriLength(prefix) + 1).fill(0xa5)
       t.is(writeNlri(prefix, bytes, 0), 1 + Math.ceil(length / 8))
       t.is(bytes.at(-1), 0xa5)
       t.deepEqual(decodeNlri(bytes.subarray(0, -1), "ipv4"), { ok: true, value: [prefix] })
@@ -42,7 +50,7 @@ test("RFC 4271 §4.3: a prefix round-trips with the minimum number of octets", (
 test("an IPv6 prefix has the same encoding", (t) => {
   const prefix = parsePrefix("2001:db8::/33")
   if (prefix === undefined) return t.fail()
-  const bytes = new Uint8Array(nlriLength(prefix))
+  const bytes = new Uint8Array(getNlriLength(prefix))
   writeNlri(prefix, bytes, 0)
   t.is(toHex(bytes), "2120010db800")
 })
@@ -60,6 +68,6 @@ for (const [text, bytes] of [
   test(`IPv6: ${text}`, (t) => {
     const decoded = decodeNlri(hex(bytes), "ipv6")
     t.deepEqual(decoded.ok && decoded.value.map((one) => [one.text, one.family]), [[text, "ipv6"]])
-    t.is(toHex(decoded.ok ? nlriBytes(decoded.value) : hex("")), bytes)
+    t.is(toHex(decoded.ok ? encodeNlri(decoded.value) : hex("")), bytes)
   })
 }

@@ -1,5 +1,5 @@
 import test from "ava"
-import { cease, describeNotification, notification } from "../../../../protocols/bgp/notification.ts"
+import { createCease, describeNotification, createNotification } from "../../../../protocols/bgp/notification.ts"
 import { hex } from "./goldens.ts"
 
 const rows: readonly [code: number, subcode: number, data: string, words: string][] = [
@@ -20,18 +20,18 @@ const rows: readonly [code: number, subcode: number, data: string, words: string
 ]
 for (const [code, subcode, data, text] of rows) {
   test(`${code}/${subcode} ${data}: ${text}`, (t) => {
-    t.is(describeNotification(notification(code, subcode, hex(data))), text)
+    t.is(describeNotification(createNotification(code, subcode, hex(data))), text)
   })
 }
 
 test("RFC 9003 §2: a Shutdown Communication is truncated to 255 octets at a character boundary", (t) => {
-  const { data } = cease(2, "ü".repeat(200))
+  const { data } = createCease(2, "ü".repeat(200))
   t.is(data[0], 254)
   t.is(data.length, 255)
-  t.true(describeNotification(cease(2, "ü".repeat(200))).includes("üü"))
+  t.true(describeNotification(createCease(2, "ü".repeat(200))).includes("üü"))
 })
 
 test("RFC 8203 §2: only shutdown and reset carry a Shutdown Communication", (t) => {
-  t.is(cease(3, "bye").data.length, 0)
-  t.deepEqual(cease(4, "bye").data, hex("03627965"))
+  t.is(createCease(3, "bye").data.length, 0)
+  t.deepEqual(createCease(4, "bye").data, hex("03627965"))
 })

@@ -1,16 +1,16 @@
 import test from "ava"
 import fc from "fast-check"
-import { attributesLimit, packUpdates, packWithdrawals } from "../../../../protocols/bgp/pack.ts"
-import { decode, encode, extendedLength, maximumLength } from "../../../../protocols/bgp/packet.ts"
-import { routesIn } from "../../../../protocols/bgp/update.ts"
+import { getMaxAttributesLength, packUpdates, packWithdrawals } from "../../../../protocols/bgp/pack.ts"
+import { decode, encode, maxExtendedMessageLength, maxMessageLength } from "../../../../protocols/bgp/packet.ts"
+import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
-import { type Prefix, prefixAround } from "../../../../protocols/prefix.ts"
+import { type Prefix, toEnclosingPrefix } from "../../../../protocols/prefix.ts"
 import { hex, ip, prefix, toHex } from "./goldens.ts"
 
 const attributes = { origin: "igp", asPath: [{ type: "sequence", asns: [64512] }], nextHop: ip("192.0.2.1") } as const
 const context = { fourOctet: true }
 const hosts = (count: number): Prefix[] =>
-  Array.from({ length: count }, (_, i) => prefixAround(ipFromNumber(BigInt(0x0a00_0000 + i), "ipv4"), 32))
+  Array.from({ length: count }, (_, i) => toEnclosingPrefix(ipFromNumber(BigInt(0x0a00_0000 + i), "ipv4"), 32))
 
 test("packing is equivalent to encoding one UPDATE", (t) => {
   const nlri = [prefix("0.0.0.0/0"), prefix("10.0.0.0/9"), prefix("198.51.100.0/24"), prefix("198.51.100.7/32")]
@@ -26,7 +26,7 @@ test("packing is equivalent to encoding one UPDATE", (t) => {
 test("10,000 host routes with one set of attributes take 13 UPDATEs, all but the last one full", (t) => {
   const packed = [...packUpdates([{ attributes, prefixes: hosts(10_000) }], context)]
   t.is(packed.length, 13)
-  t.true(packed.slice(0, -1).every(({ bytes }) => bytes.length > maximumLength - 5))
+  t.true(packed.slice(0, -1).every(({ bytes }) => bytes.length > maxMessageLength - 5))
 })
 
 test("every prefix is advertised once, in valid messages of at most 4096 octets", (t) => {
@@ -35,7 +35,7 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
       fc.array(fc.tuple(fc.nat({ max: 0xffff_ffff }), fc.integer({ min: 0, max: 32 })), { maxLength: 3000 }),
       fc.integer({ min: 0, max: 900 }),
       (raw, communities) => {
-        const prefixes = raw.map(([number, length]) => prefixAround(ipFromNumber(BigInt(number), "ipv4"), length))
+        const prefixes = raw.map(([number, length]) => toEnclosingPrefix(ipFromNumber(BigInt(number), "ipv4"), length))
         const set = {
           ...attributes,
           ...(communities > 0 ? { communities: Array.from({ length: communities }, (_, i) => i) } : {}),
@@ -43,14 +43,14 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
         const advertised: string[] = []
         for (const { bytes } of packUpdates([{ attributes: set, prefixes }], context)) {
           const decoded = decode(bytes, context)
-          if (bytes.length > maximumLength || !decoded.ok || decoded.value.kind !== "update") return false
+          if (bytes.length > maxMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.errors.length > 0) return false
           advertised.push(...decoded.value.nlri.map(({ text }) => text))
         }
         const withdrawn: string[] = []
         for (const { bytes } of packWithdrawals(prefixes)) {
           const decoded = decode(bytes, context)
-          if (bytes.length > maximumLength || !decoded.ok || decoded.value.kind !== "update") return false
+          if (bytes.length > maxMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           withdrawn.push(...decoded.value.withdrawn.map(({ text }) => text))
         }
         const want = prefixes.map(({ text }) => text).join()
@@ -63,8 +63,8 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
 })
 
 test("attributes at the limit leave room for one IPv6 host route with both next hops", (t) => {
-  for (const limit of [maximumLength, extendedLength]) {
-    const padding = { flags: 0xc0, code: 99, value: new Uint8Array(attributesLimit(limit) - 13 - 4).fill(0xa5) }
+  for (const limit of [maxMessageLength, maxExtendedMessageLength]) {
+    const padding = { flags: 0xc0, code: 99, value: new Uint8Array(getMaxAttributesLength(limit) - 13 - 4).fill(0xa5) }
     const { origin, asPath } = attributes
     const mp = { family: "ipv6", nextHop: ip("2001:db8::1"), linkLocal: ip("fe80::1") } as const
     const prefixes = [prefix("2001:db8::7/128"), prefix("2001:db8::8/128")]
@@ -112,10 +112,10 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
       fc.array(fc.tuple(fc.bigInt({ min: 0n, max: 2n ** 128n - 1n }), fc.integer({ min: 0, max: 128 })), {
         maxLength: 600,
       }),
-      fc.constantFrom(maximumLength, extendedLength),
+      fc.constantFrom(maxMessageLength, maxExtendedMessageLength),
       (raw, limit) => {
         const prefixes = raw
-          .map(([number, length]) => prefixAround(ipFromNumber(number, "ipv6"), length > 128 ? 128 : length))
+          .map(([number, length]) => toEnclosingPrefix(ipFromNumber(number, "ipv6"), length > 128 ? 128 : length))
           .filter(({ family }) => family === "ipv6")
         const mp = { family: "ipv6", nextHop: ip("2001:db8::1") } as const
         const messages = [
@@ -128,7 +128,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
           const decoded = decode(bytes, context)
           if (bytes.length > limit || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.errors.length > 0) return false
-          const routes = routesIn(decoded.value)
+          const routes = extractRoutes(decoded.value)
           announced.push(...routes.announced.map(({ text }) => text))
           withdrawn.push(...routes.withdrawn.map(({ text }) => text))
         }

@@ -7,7 +7,7 @@ import {
   type ImportContext,
   importUpdate,
   type Rejection,
-  rejections,
+  importRejections,
 } from "../../../../protocols/bgp/rib-in.ts"
 import type { ReceivedUpdate } from "../../../../protocols/bgp/update.ts"
 import type { PathAttributes } from "../../../../protocols/bgp/attributes.ts"
@@ -158,7 +158,7 @@ for (const [reason, input, change] of [
     t.false(importUpdate(rib, input, policy, around).changed)
     t.is(rib.routes.size, 0)
     t.deepEqual(
-      rejections.filter((one) => rib.rejected[one] > 0),
+      importRejections.filter((one) => rib.rejected[one] > 0),
       [reason],
     )
   })

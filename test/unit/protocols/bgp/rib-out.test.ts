@@ -1,11 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
-import { decode, maximumLength } from "../../../../protocols/bgp/packet.ts"
-import { routesIn } from "../../../../protocols/bgp/update.ts"
+import { decode, maxMessageLength } from "../../../../protocols/bgp/packet.ts"
+import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import {
   type RibDiff,
   diffRibOut,
-  type OutGroup,
+  type RibOutGroup,
   buildUpdates,
   type RouteContext,
   type RibBaseline,
@@ -16,21 +16,21 @@ const ebgp: RouteContext = {
   myASN: 64512,
   peerASN: 64513,
   fourOctet: true,
-  limit: maximumLength,
+  limit: maxMessageLength,
   nextHops: {
     ipv4: { kind: "reachable", nextHop: ip("192.0.2.1") },
     ipv6: { kind: "unreachable", reasons: "the peer does not support IPv6 unicast" },
   },
 }
 const ibgp: RouteContext = { ...ebgp, peerASN: 64512 }
-const route = (prefix: string, localPref = 0, communities: readonly string[] = []): OutGroup => ({
+const route = (prefix: string, localPref = 0, communities: readonly string[] = []): RibOutGroup => ({
   localPref,
   communities,
   prefixes: [prefix],
 })
 
 /** Returns the UPDATEs for these routes given the peer's routes in `sent`, and updates `sent`. */
-function send(routes: readonly OutGroup[], sent: Map<string, string>, context: RouteContext): string[] {
+function send(routes: readonly RibOutGroup[], sent: Map<string, string>, context: RouteContext): string[] {
   const summary: string[] = []
   for (const update of buildUpdates(diffRibOut(routes, sent, context), context)) {
     for (const { text } of update.prefixes) {
@@ -40,7 +40,7 @@ function send(routes: readonly OutGroup[], sent: Map<string, string>, context: R
     const decoded = decode(update.bytes, context)
     if (!decoded.ok || decoded.value.kind !== "update") throw new Error("our own UPDATE does not decode")
     const { attributes } = decoded.value
-    const { announced, withdrawn } = routesIn(decoded.value)
+    const { announced, withdrawn } = extractRoutes(decoded.value)
     summary.push(
       [...withdrawn.map(({ text }) => `-${text}`), ...announced.map(({ text }) => `+${text}`)].join(" ") +
         (attributes.localPref === undefined ? "" : ` pref ${attributes.localPref}`) +
@@ -51,7 +51,7 @@ function send(routes: readonly OutGroup[], sent: Map<string, string>, context: R
 }
 
 test("MetalLB's routes encode to its golden bytes", (t) => {
-  const bytes = (context: RouteContext, ...routes: OutGroup[]): string[] =>
+  const bytes = (context: RouteContext, ...routes: RibOutGroup[]): string[] =>
     [...buildUpdates(diffRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
   const marker = "ff".repeat(16)
   t.deepEqual(bytes(ebgp, route("198.51.100.7/32", 100, ["65535:65281"])), [
@@ -139,7 +139,7 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
 
 test("comparing whole groups gives the same result as comparing each prefix", (t) => {
   const someGroup = (communities: readonly string[]) =>
-    fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 }).map((hosts): OutGroup => {
+    fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 }).map((hosts): RibOutGroup => {
       const prefixes = hosts.map((host) => (host % 5 === 0 ? `2001:db8::${host}/128` : `10.0.0.${host}/32`))
       return { localPref: 0, communities, prefixes: host9(hosts) ? prefixes : prefixes.sort() }
     })
@@ -180,7 +180,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
 
 test("the single-group fast path matches the table for unsorted, duplicate and empty prefixes", (t) => {
   const someHosts = fc.array(fc.integer({ min: 1, max: 12 }), { maxLength: 12 })
-  const group = (hosts: readonly number[], sort: boolean): OutGroup => {
+  const group = (hosts: readonly number[], sort: boolean): RibOutGroup => {
     const prefixes = hosts.map((host) => (host === 7 ? "no prefix" : `10.0.0.${host}/32`))
     return { localPref: 1, communities: ["1:1"], prefixes: sort ? [...new Set(prefixes)].sort() : prefixes }
   }

@@ -1,15 +1,15 @@
 import test from "ava"
 import fc from "fast-check"
-import { protocolError, notification } from "../../../../protocols/bgp/notification.ts"
+import { createProtocolError, createNotification } from "../../../../protocols/bgp/notification.ts"
 import { buildOpen } from "../../../../protocols/bgp/open.ts"
 import {
   type Effect,
   type Event,
-  newSession,
+  createSession,
   openWaitMs,
   type Session,
   type SessionConfig,
-  stableMs,
+  stableSessionMs,
   type State,
   step,
 } from "../../../../protocols/bgp/session.ts"
@@ -26,7 +26,7 @@ const config: SessionConfig = {
 const full = 2 ** 32 - 1
 const peerOpen = buildOpen(64513, 30, ip("192.0.2.2"))
 const opened: Event = { kind: "tcp-opened", local: ip("192.0.2.1") }
-const admin = notification(6, 2)
+const admin = createNotification(6, 2)
 
 /** Formats an effect as one readable line. */
 function brief(effect: Effect): string {
@@ -48,7 +48,7 @@ function brief(effect: Effect): string {
   }
 }
 
-function run(events: readonly Event[], from: Session = newSession(config), random = full): [Session, string[]] {
+function run(events: readonly Event[], from: Session = createSession(config), random = full): [Session, string[]] {
   let session = from
   let effects: readonly Effect[] = []
   for (const event of events) [session, effects] = step(session, event, random)
@@ -64,7 +64,7 @@ const upTo: Readonly<Record<State, readonly Event[]>> = {
   established: [{ kind: "start" }, opened, { kind: "open", open: peerOpen }, { kind: "keepalive" }],
 }
 const inState = (state: State): Session => run(upTo[state])[0]
-const bad = protocolError(3, 10, "prefix length 99 is longer than 32")
+const bad = createProtocolError(3, 10, "prefix length 99 is longer than 32")
 
 /** The rows of RFC 4271 §8.2.2: state, event, next state and effects. Other combinations have no effect (see the test below). */
 const cells: readonly [state: State, event: Event, next: State, effects: string[]][] = [
@@ -125,7 +125,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "open-sent",
-    { kind: "notification", notification: notification(2, 1) },
+    { kind: "notification", notification: createNotification(2, 1) },
     "idle",
     [
       "close",
@@ -172,7 +172,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "open-sent",
-    { kind: "protocol-error", error: protocolError(1, 1, "marker is not all ones") },
+    { kind: "protocol-error", error: createProtocolError(1, 1, "marker is not all ones") },
     "idle",
     [
       "send NOTIFICATION 1/1",
@@ -189,7 +189,12 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
     ["send NOTIFICATION 6/2", "close", "cancel-timers", "idle: stopped: Cease/Administrative Shutdown"],
   ],
 
-  ["open-confirm", { kind: "keepalive" }, "established", ["hold in 30000", `stable in ${stableMs}`, "established"]],
+  [
+    "open-confirm",
+    { kind: "keepalive" },
+    "established",
+    ["hold in 30000", `stable in ${stableSessionMs}`, "established"],
+  ],
   ["open-confirm", { kind: "keepalive-timer" }, "open-confirm", ["send KEEPALIVE", "keepalive in 10000"]],
   [
     "open-confirm",
@@ -247,7 +252,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "open-confirm",
-    { kind: "notification", notification: notification(6, 5) },
+    { kind: "notification", notification: createNotification(6, 5) },
     "idle",
     ["close", "cancel-timers", "retry in 0", "idle: peer sent NOTIFICATION Cease/Connection Rejected"],
   ],
@@ -305,7 +310,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "established",
-    { kind: "notification", notification: notification(6, 2, hex("03627965")) },
+    { kind: "notification", notification: createNotification(6, 2, hex("03627965")) },
     "idle",
     ["close", "cancel-timers", "retry in 0", 'idle: peer sent NOTIFICATION Cease/Administrative Shutdown ("bye")'],
   ],
@@ -397,7 +402,7 @@ for (const [name, open, ours, code, reason] of openChecks) {
   test(`OPEN rejected: ${name}`, (t) => {
     const [session, effects] = run(
       [{ kind: "start" }, opened, { kind: "open", open }],
-      newSession({ ...config, ...ours }),
+      createSession({ ...config, ...ours }),
     )
     t.is(session.state, "idle")
     t.is(effects[0], `send NOTIFICATION ${code}`)
@@ -415,23 +420,23 @@ test("RFC 4271 §4.2: the smaller of the two hold times applies", (t) => {
     const open = buildOpen(64513, theirs, ip("192.0.2.2"))
     const [session] = run(
       [{ kind: "start" }, opened, { kind: "open", open }],
-      newSession({ ...config, holdSeconds: ours }),
+      createSession({ ...config, holdSeconds: ours }),
     )
     t.is(session.negotiated?.holdSeconds, want)
   }
 })
 
 test("RFC 4271 §4.4: with a hold time of 0 there is no KEEPALIVE and no hold timer", (t) => {
-  const start = newSession({ ...config, holdSeconds: 0 })
+  const start = createSession({ ...config, holdSeconds: 0 })
   const [session, effects] = run(upTo["open-confirm"], start)
   t.deepEqual(effects, ["send KEEPALIVE", "cancel-timers", "open-confirm"])
-  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`stable in ${stableMs}`, "established"])
+  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`stable in ${stableSessionMs}`, "established"])
 })
 
 test("the OPEN carries the configured router id, else the local address", (t) => {
   const [, first] = step(run([{ kind: "start" }])[0], opened, full)
   t.deepEqual(first[0], { kind: "send", message: buildOpen(64512, 90, ip("192.0.2.1")) })
-  const configured = newSession({ ...config, routerId: ip("10.9.8.7") })
+  const configured = createSession({ ...config, routerId: ip("10.9.8.7") })
   const [, second] = step(run([{ kind: "start" }], configured)[0], opened, full)
   t.deepEqual(second[0], { kind: "send", message: buildOpen(64512, 90, ip("10.9.8.7")) })
 })
@@ -470,7 +475,7 @@ test("for any events, there is at most one connection, none leaks, and the sessi
       fc.array(fc.constantFrom(...everyEvent), { maxLength: 60 }),
       fc.nat({ max: full }),
       (events, random) => {
-        let session = newSession(config)
+        let session = createSession(config)
         let connections = 0
         let retry = false
         for (const event of events) {

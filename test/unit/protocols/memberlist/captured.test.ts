@@ -2,7 +2,7 @@ import test from "ava"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { decodePacket } from "../../../../protocols/memberlist/packet.ts"
 import {
-  errorReplyFor,
+  formatErrorReply,
   encodeStream,
   type StreamDirection,
   StreamDecoder,
@@ -68,7 +68,7 @@ test("a stream is rejected with a reason if only one side uses encryption", (t) 
   ] as const
   for (const [outcome, kind] of outcomes) {
     t.is(outcome?.ok === false ? outcome.error.kind : "accepted", kind)
-    if (outcome?.ok === false) t.is(typeof errorReplyFor(outcome.error), "string")
+    if (outcome?.ok === false) t.is(typeof formatErrorReply(outcome.error), "string")
   }
 })
 

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { createHash } from "node:crypto"
-import { decrypt, encrypt, metallbKey } from "../../../../protocols/memberlist/encryption.ts"
+import { decrypt, encrypt, deriveMetallbKey } from "../../../../protocols/memberlist/encryption.ts"
 import { lzwCompress, lzwDecompress } from "../../../../protocols/memberlist/lzw.ts"
 import {
   decodeMessage,
@@ -10,17 +10,17 @@ import {
   encodeStreamMessage,
   type PacketMessage,
 } from "../../../../protocols/memberlist/message.ts"
-import { messageType } from "../../../../protocols/memberlist/numbers.ts"
+import { memberlistMessageType } from "../../../../protocols/memberlist/numbers.ts"
 import { decodePacket, encodePacket } from "../../../../protocols/memberlist/packet.ts"
 import {
-  decodeChecked,
+  decodeWithChecksum,
   decodeCompound,
   decodeCompressed,
-  encodeChecked,
+  encodeWithChecksum,
   encodeCompound,
   encodeCompressed,
   encodeLabel,
-  labelHeaderLength,
+  readLabelHeaderLength,
 } from "../../../../protocols/memberlist/wrapping.ts"
 import { body, bytes, hex, message, vectors } from "../../../support/memberlist/vectors.ts"
 
@@ -181,18 +181,18 @@ test("a compressed message that inflates to nothing, or by another algorithm, is
 
 for (const { id, hex: wire, inner, crc32 } of golden.crc) {
   test(`crc ${id}`, (t) => {
-    const checked = encodeChecked(bytes(inner))
+    const checked = encodeWithChecksum(bytes(inner))
     t.is(hex(checked), wire ?? `0c${crc32}${inner}`)
-    t.deepEqual(decodeChecked(checked), { ok: true, value: bytes(inner) })
+    t.deepEqual(decodeWithChecksum(checked), { ok: true, value: bytes(inner) })
     checked[checked.length - 1] = (checked.at(-1) ?? 0) ^ 1
-    const corrupted = decodeChecked(checked)
+    const corrupted = decodeWithChecksum(checked)
     t.is(corrupted.ok ? "" : corrupted.error.kind, "bad-checksum")
   })
 }
 
 for (const { id, hex: wire, inner, label, error } of golden.label) {
   test(`label ${id}`, (t) => {
-    const header = labelHeaderLength(bytes(wire))
+    const header = readLabelHeaderLength(bytes(wire))
     if (error) return void t.deepEqual(header, { ok: false, error: { kind: "bad-label-header" } })
     const text = Buffer.from(label ?? "")
     t.deepEqual(header, { ok: true, value: 2 + text.length })
@@ -226,15 +226,15 @@ for (const { id, aad, key, nonce, plain, out, frame, version } of golden.encrypt
 for (const row of golden.metallbKeys) {
   test(`MetalLB's key from ${row.secretHex.length / 2} bytes of secret`, (t) => {
     const { secretHex, ...keys } = row
-    t.is(hex(metallbKey(bytes(secretHex))), keys["keyAes256_v0.14_and_later"])
-    t.is(hex(metallbKey(bytes(secretHex), 16)), keys["keyAes128_v0.13_and_earlier"])
+    t.is(hex(deriveMetallbKey(bytes(secretHex))), keys["keyAes256_v0.14_and_later"])
+    t.is(hex(deriveMetallbKey(bytes(secretHex), 16)), keys["keyAes128_v0.13_and_earlier"])
   })
 }
 
 for (const { id, body: wire, accepted, fields } of vectors.decoderLeniency) {
   test(`leniency: ${id} is ${accepted ? "accepted" : "rejected"}`, (t) => {
     const indirect = id.startsWith("indirect-")
-    const type = indirect ? messageType.indirectPing : messageType.alive
+    const type = indirect ? memberlistMessageType.indirectPing : memberlistMessageType.alive
     const decoded = decodeMessage(Uint8Array.of(type, ...bytes(wire)))
     t.is(decoded.ok, accepted)
     if (!decoded.ok || !fields) return
@@ -244,7 +244,7 @@ for (const { id, body: wire, accepted, fields } of vectors.decoderLeniency) {
 }
 
 test("arbitrary bytes give a packet or an error", (t) => {
-  const key = metallbKey(Buffer.from("secret"))
+  const key = deriveMetallbKey(Buffer.from("secret"))
   const known = golden.messages.map((row) => bytes(row.hex))
   const corrupted = fc
     .tuple(fc.constantFrom(...known), fc.nat(), fc.nat(255), fc.nat())
@@ -258,7 +258,7 @@ test("arbitrary bytes give a packet or an error", (t) => {
     .map(([type, rest]) => Uint8Array.of(type, ...rest))
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 600 }), headed, corrupted), (wire) => {
-      for (const input of [wire, encodeCompressed(wire), encodeChecked(encodeCompound([wire, wire]))]) {
+      for (const input of [wire, encodeCompressed(wire), encodeWithChecksum(encodeCompound([wire, wire]))]) {
         for (const security of [plainSecurity, { label: new Uint8Array(), keys: [key], acceptPlain: true }]) {
           const result = decodePacket(input, security)
           if (!result.ok && typeof result.error.kind !== "string") return false
@@ -273,7 +273,7 @@ test("arbitrary bytes give a packet or an error", (t) => {
 })
 
 test("the parts of a packet share one decompression limit", (t) => {
-  const bomb = encodeCompressed(Buffer.concat([Uint8Array.of(messageType.user), new Uint8Array(700_000)]))
+  const bomb = encodeCompressed(Buffer.concat([Uint8Array.of(memberlistMessageType.user), new Uint8Array(700_000)]))
   const result = decodePacket(encodeCompound([bomb, bomb]), plainSecurity)
   t.is(result.ok ? result.value.messages.length : 0, 1)
   t.deepEqual(result.ok ? result.value.errors : [], [{ kind: "inflates-too-far", limit: (1 << 20) - 700_001 }])
@@ -326,7 +326,7 @@ test("every message round-trips with arbitrary field values", (t) => {
       fc.boolean(),
       fc.boolean(),
       (messages, compress, checksum) => {
-        const key = metallbKey(Buffer.from("secret"))
+        const key = deriveMetallbKey(Buffer.from("secret"))
         const wrapping = { label: Buffer.from("blue"), compress, checksum, sealing: { key, nonce: new Uint8Array(12) } }
         const wire = encodePacket(encodeCompound(messages.map(encodeMessage)), wrapping)
         const back = decodePacket(wire, { label: wrapping.label, keys: [key] })

@@ -1,8 +1,8 @@
 import test from "ava"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
-import { unsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
-import { decodeAdvertisementClaim, solicitationFrame } from "../../../../protocols/ndp/claim.ts"
-import { respond } from "../../../../protocols/ndp/respond.ts"
+import { buildUnsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
+import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../../../protocols/ndp/claim.ts"
+import { respondToNdp } from "../../../../protocols/ndp/respond.ts"
 import { decodeSolicitation } from "../../../../protocols/ndp/solicitation.ts"
 import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
@@ -20,7 +20,7 @@ function summarize(frame: Uint8Array): string {
 
 test("a kernel's advertisement and an own announcement are decoded", (t) => {
   t.is(summarize(bytes(captured.advertisement)), "fd00:9::2 02:00:00:00:00:0b asked")
-  t.is(summarize(unsolicitedFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
+  t.is(summarize(buildUnsolicitedFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
 })
 
 test("other message types and damaged advertisements are rejected with a reason", (t) => {
@@ -44,10 +44,10 @@ test("without the link-layer option, the frame's source MAC is used", (t) => {
 
 test("multicast and unicast solicitations are valid and are answered", (t) => {
   for (const to of [undefined, b]) {
-    const frame = solicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to })
+    const frame = buildSolicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to })
     const decoded = decodeSolicitation(frame.subarray(14))
     t.like(decoded.ok ? decoded.value : decoded.error, { source: linkLocal, target: vip })
-    const answer = respond(frame, b, new Map([[vip, "here"]]))
+    const answer = respondToNdp(frame, b, new Map([[vip, "here"]]))
     t.is(answer.decision, "reply")
     if (answer.decision === "reply") t.is(summarize(answer.frame), "fd00:9::abcd 02:00:00:00:00:0b asked")
   }

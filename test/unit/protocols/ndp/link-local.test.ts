@@ -1,7 +1,7 @@
 import test from "ava"
 import { parseMac } from "../../../../protocols/ethernet/mac.ts"
-import { linkLocalOf } from "../../../../protocols/ndp/link-local.ts"
+import { deriveLinkLocalAddress } from "../../../../protocols/ndp/link-local.ts"
 
 test("the link-local address matches the one that Linux derives from the MAC", (t) => {
-  t.is(String(linkLocalOf(parseMac("82:0c:8e:74:2e:60") ?? new Uint8Array())), "fe80::800c:8eff:fe74:2e60")
+  t.is(String(deriveLinkLocalAddress(parseMac("82:0c:8e:74:2e:60") ?? new Uint8Array())), "fe80::800c:8eff:fe74:2e60")
 })

@@ -1,9 +1,9 @@
 import test from "ava"
 import fc from "fast-check"
 import type { ResponderTable } from "../../../../protocols/ethernet/answers.ts"
-import { unsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
-import { icmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
-import { type NdpVerdict, respond } from "../../../../protocols/ndp/respond.ts"
+import { buildUnsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
+import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
+import { type NdpVerdict, respondToNdp } from "../../../../protocols/ndp/respond.ts"
 import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
 
@@ -12,30 +12,30 @@ const answers = (entries: Record<string, "here" | "elsewhere">): ResponderTable 
   new Map(Object.entries(entries).map(([text, where]) => [ip(text), where]))
 
 test("a captured solicitation gets the same reply bytes as from a Linux host", (t) => {
-  const verdict = respond(bytes(captured.resolution), ours, answers({ "fd00:9::2": "here" }))
+  const verdict = respondToNdp(bytes(captured.resolution), ours, answers({ "fd00:9::2": "here" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame, bytes(captured.advertisement))
   t.deepEqual([verdict.target, verdict.senderIp], [ip("fd00:9::2"), ip("fd00:9::1")])
 })
 
 test("duplicate address detection is answered to all nodes (RFC 4861 §7.2.4)", (t) => {
-  const verdict = respond(bytes(captured.duplicateDetection), ours, answers({ "fd00:9::1": "here" }))
+  const verdict = respondToNdp(bytes(captured.duplicateDetection), ours, answers({ "fd00:9::1": "here" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
-  t.deepEqual(verdict.frame, unsolicitedFrame(ours, ip("fd00:9::1")))
+  t.deepEqual(verdict.frame, buildUnsolicitedFrame(ours, ip("fd00:9::1")))
 })
 
 test("an unsolicited advertisement has the Override flag and no Solicited flag", (t) => {
-  const frame = unsolicitedFrame(ours, ip("fd00:9::1"))
+  const frame = buildUnsolicitedFrame(ours, ip("fd00:9::1"))
   t.deepEqual(frame.subarray(0, 12), Uint8Array.from([...mac("33:33:00:00:00:01"), ...ours]))
   t.is(frame[21], 255)
   t.deepEqual(frame.subarray(38, 54), bytes("ff02 0000 0000 0000 0000 0000 0000 0001"))
   t.is(frame[58], 0x20)
-  t.is(icmpv6Checksum(frame.subarray(22, 38), frame.subarray(38, 54), frame.subarray(54)), 0)
+  t.is(computeIcmpv6Checksum(frame.subarray(22, 38), frame.subarray(38, 54), frame.subarray(54)), 0)
 })
 
 test("a unicast solicitation is answered with the interface's MAC", (t) => {
   const host = mac("02:00:00:00:00:0a")
-  const verdict = respond(bytes(captured.unreachabilityProbe), host, answers({ "fd00:9::1": "here" }))
+  const verdict = respondToNdp(bytes(captured.unreachabilityProbe), host, answers({ "fd00:9::1": "here" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame.subarray(0, 6), mac("02:00:00:00:00:0b"))
 })
@@ -47,14 +47,14 @@ function withoutOption(to: string): Uint8Array {
   frame[19] = 24
   frame[56] = 0
   frame[57] = 0
-  const checksum = icmpv6Checksum(frame.subarray(22, 38), frame.subarray(38, 54), frame.subarray(54))
+  const checksum = computeIcmpv6Checksum(frame.subarray(22, 38), frame.subarray(38, 54), frame.subarray(54))
   frame[56] = checksum >> 8
   frame[57] = checksum & 0xff
   return frame
 }
 
 test("a unicast solicitation without the link-layer option is answered at the frame's source MAC", (t) => {
-  const verdict = respond(withoutOption("02:00:00:00:00:0b"), ours, answers({ "fd00:9::abcd": "here" }))
+  const verdict = respondToNdp(withoutOption("02:00:00:00:00:0b"), ours, answers({ "fd00:9::abcd": "here" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame.subarray(0, 6), mac("02:00:00:00:00:0a"))
 })
@@ -119,13 +119,13 @@ const drops: readonly [
   ],
 ]
 for (const [name, frame, mac, answers, verdict] of drops) {
-  test(`dropped with a reason: ${name}`, (t) => t.deepEqual(respond(frame, mac, answers), verdict))
+  test(`dropped with a reason: ${name}`, (t) => t.deepEqual(respondToNdp(frame, mac, answers), verdict))
 }
 
 test("arbitrary bytes never throw", (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 120 }), (frame) => {
-      respond(frame, ours, here)
+      respondToNdp(frame, ours, here)
     }),
   )
   t.pass()

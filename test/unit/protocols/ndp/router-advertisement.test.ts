@@ -1,5 +1,5 @@
 import test from "ava"
-import { icmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
+import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
 import { encodeRouterAdvertisement } from "../../../../protocols/ndp/router-advertisement.ts"
 import { bytes } from "../../../support/arp/frames.ts"
 
@@ -13,8 +13,8 @@ test("the checksum for the source fe80::1 matches the one computed by hand", (t)
   const source = bytes("fe80 0000 0000 0000 0000 0000 0000 0001")
   const destination = bytes("ff02 0000 0000 0000 0000 0000 0000 0001")
   // By hand: fe80 + 1 + ff02 + 1 + 0010 + 003a + 8600, folded and inverted.
-  const checksum = icmpv6Checksum(source, destination, message)
+  const checksum = computeIcmpv6Checksum(source, destination, message)
   t.is(checksum, 0x7c2f)
   new DataView(message.buffer).setUint16(2, checksum)
-  t.is(icmpv6Checksum(source, destination, message), 0)
+  t.is(computeIcmpv6Checksum(source, destination, message), 0)
 })

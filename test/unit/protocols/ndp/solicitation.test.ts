@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
-import { icmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
-import { groupMac, solicitedNodeGroup } from "../../../../protocols/ndp/groups.ts"
+import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
+import { toMulticastMac, getSolicitedNodeGroup } from "../../../../protocols/ndp/groups.ts"
 import {
   decodeSolicitation,
   type Solicitation,
@@ -64,7 +64,7 @@ function changed(changes: Readonly<Record<number, number>>, hex = captured.solic
   for (const [at, value] of Object.entries(changes)) packet[Number(at)] = value
   packet[42] = 0
   packet[43] = 0
-  const checksum = icmpv6Checksum(packet.subarray(8, 24), packet.subarray(24, 40), packet.subarray(40))
+  const checksum = computeIcmpv6Checksum(packet.subarray(8, 24), packet.subarray(24, 40), packet.subarray(40))
   packet[42] = checksum >> 8
   packet[43] = checksum & 0xff
   return packet
@@ -121,6 +121,6 @@ test("arbitrary bytes give a solicitation or an error", (t) => {
 })
 
 test("the solicited-node group has the address's last 24 bits and a multicast MAC (RFC 4291 §2.7.1, RFC 2464 §7)", (t) => {
-  t.is(solicitedNodeGroup(ip("4037::1:800:200e:8c6c")), ip("ff02::1:ff0e:8c6c"))
-  t.deepEqual(groupMac(ip("ff02::1:ff0e:8c6c")), mac("33:33:ff:0e:8c:6c"))
+  t.is(getSolicitedNodeGroup(ip("4037::1:800:200e:8c6c")), ip("ff02::1:ff0e:8c6c"))
+  t.deepEqual(toMulticastMac(ip("ff02::1:ff0e:8c6c")), mac("33:33:ff:0e:8c:6c"))
 })

@@ -1,11 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
-import { internetChecksum } from "../../../../protocols/checksum.ts"
+import { computeInternetChecksum } from "../../../../protocols/checksum.ts"
 import { encodeFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
 import { type Ip, ipFromBytes, ipToBytes } from "../../../../protocols/ip.ts"
 import { decodeProbeResponse } from "../../../../protocols/tcp/answer.ts"
-import { type TcpSegment, segmentFrame } from "../../../../protocols/tcp/packet.ts"
-import { outcomeOf } from "../../../../actors/probe/handshakes.ts"
+import { type TcpSegment, buildTcpFrame } from "../../../../protocols/tcp/packet.ts"
+import { classifyHandshakeResponse } from "../../../../actors/probe/handshakes.ts"
 
 const [us, them] = [Uint8Array.of(2, 0, 0, 0, 0, 1), Uint8Array.of(2, 0, 0, 0, 0, 2)]
 const port = fc.nat({ max: 65_535 })
@@ -48,14 +48,14 @@ const syn = (over: Partial<TcpSegment> = {}): TcpSegment => ({
 test("a segment round-trips with valid checksums", (t) => {
   fc.assert(
     fc.property(segments, (segment) => {
-      const frame = segmentFrame(them, us, segment)
+      const frame = buildTcpFrame(them, us, segment)
       const answer = decodeProbeResponse(frame)
       t.deepEqual(answer, { ok: true, value: { kind: "segment", segment, mac: us } })
       const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
       const headerLength = source.length === 4 ? 20 : 40
       const tcp = frame.subarray(14 + headerLength, 14 + headerLength + 20)
-      t.is(internetChecksum(6 + 20, source, destination, tcp), 0)
-      if (headerLength === 20) t.is(internetChecksum(0, frame.subarray(14, 34)), 0)
+      t.is(computeInternetChecksum(6 + 20, source, destination, tcp), 0)
+      if (headerLength === 20) t.is(computeInternetChecksum(0, frame.subarray(14, 34)), 0)
     }),
   )
 })
@@ -72,7 +72,7 @@ test("arbitrary bytes never throw, and a truncated frame is an error", (t) => {
       return typeof decodeProbeResponse(frame).ok === "boolean"
     }),
   )
-  const whole = segmentFrame(them, us, syn())
+  const whole = buildTcpFrame(them, us, syn())
   for (let length = 0; length < 54; length++)
     t.false(decodeProbeResponse(whole.subarray(0, length)).ok, `${length} bytes`)
 })
@@ -80,8 +80,8 @@ test("arbitrary bytes never throw, and a truncated frame is an error", (t) => {
 /** Builds a router's ICMP error (RFC 792, RFC 4443 §3.1). */
 function icmp(by: Ip, type: number, code: number, about: TcpSegment): Uint8Array {
   const six = by.includes(":")
-  const original = segmentFrame(them, us, about).subarray(14, 14 + (six ? 40 : 20) + 8)
-  const frame = segmentFrame(us, them, { ...syn(), source: by, destination: about.source })
+  const original = buildTcpFrame(them, us, about).subarray(14, 14 + (six ? 40 : 20) + 8)
+  const frame = buildTcpFrame(us, them, { ...syn(), source: by, destination: about.source })
   const head = frame.slice(0, 14 + (six ? 40 : 20))
   head[14 + (six ? 6 : 9)] = six ? 58 : 1
   return Uint8Array.from([...head, type, code, 0, 0, 0, 0, 0, 0, ...original])
@@ -98,16 +98,16 @@ test("responses are matched to their probe, and others are ignored", (t) => {
   }
   const outcome = (frame: Uint8Array, of = request) => {
     const answer = decodeProbeResponse(frame)
-    return answer.ok ? outcomeOf(of, answer.value) : answer.error
+    return answer.ok ? classifyHandshakeResponse(of, answer.value) : answer.error
   }
   // The sequence number wraps around.
   const answer = { ...back, acknowledgement: 0, ack: true }
   const mac = "02:00:00:00:00:02"
-  t.deepEqual(outcome(segmentFrame(us, them, answer)), { outcome: "accepted", mac })
-  t.deepEqual(outcome(segmentFrame(us, them, { ...answer, syn: false, rst: true })), { outcome: "refused", mac })
-  t.is(outcome(segmentFrame(us, them, { ...answer, acknowledgement: 5 })), undefined)
-  t.is(outcome(segmentFrame(us, them, { ...answer, destinationPort: 61_441 })), undefined)
-  t.deepEqual(outcome(segmentFrame(us, them, request)), { outcome: "looped-back", mac })
+  t.deepEqual(outcome(buildTcpFrame(us, them, answer)), { outcome: "accepted", mac })
+  t.deepEqual(outcome(buildTcpFrame(us, them, { ...answer, syn: false, rst: true })), { outcome: "refused", mac })
+  t.is(outcome(buildTcpFrame(us, them, { ...answer, acknowledgement: 5 })), undefined)
+  t.is(outcome(buildTcpFrame(us, them, { ...answer, destinationPort: 61_441 })), undefined)
+  t.deepEqual(outcome(buildTcpFrame(us, them, request)), { outcome: "looped-back", mac })
   t.deepEqual(outcome(icmp("192.0.2.1" as Ip, 3, 0, request)), {
     outcome: "unreachable",
     unreachable: { by: "192.0.2.1", reason: "no route to the network" },

@@ -1,6 +1,6 @@
 import { createRawLoop } from "../../../../io/raw-loop.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
-import { realEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { serveThread } from "../../../../supervision/thread.ts"
 
@@ -25,7 +25,7 @@ const silent = () => {}
 serveThread(sleeper, {
   environment() {
     const loop = createRawLoop()
-    return realEnvironment({ timers: loop.timers, immediate: loop.immediate })
+    return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate })
   },
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
 })

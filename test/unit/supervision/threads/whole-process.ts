@@ -1,14 +1,14 @@
 import type { Actor } from "../../../../supervision/actor.ts"
-import { realEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { refTo, startSystem } from "../../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../../supervision/system.ts"
 import type { UdpPort } from "../../../../supervision/environment.ts"
 import type { WorkerMessage } from "./worker.ts"
 
 const silent = () => {}
 const system = startSystem({
   name: "whole",
-  environment: realEnvironment(),
+  environment: createRealEnvironment(),
   log: { debug: silent, info: silent, warn: silent, error: silent },
 })
 
@@ -34,7 +34,7 @@ const top: Actor<undefined, UdpPort, { readonly replyTo: ActorRef<string> } | "t
 }
 
 const ref = system.spawn({ id: "top", actor: top, config: undefined })
-const worker = refTo<WorkerMessage>("/top/worker")
+const worker = createActorRef<WorkerMessage>("/top/worker")
 const answer = () => system.ask<WorkerMessage, number>(worker, (replyTo) => ({ kind: "get", replyTo }), 10_000)
 while (!(await answer()).ok) await new Promise((resolve) => setTimeout(resolve, 5))
 system.send(ref, "crash")

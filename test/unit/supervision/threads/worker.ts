@@ -1,5 +1,5 @@
 import type { Actor } from "../../../../supervision/actor.ts"
-import { realEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { serveThread } from "../../../../supervision/thread.ts"
 
@@ -97,6 +97,6 @@ const root: Actor<WorkerConfig, { sum: number; slow: boolean }, WorkerMessage> =
 
 const silent = () => {}
 serveThread(root, {
-  environment: () => realEnvironment(),
+  environment: () => createRealEnvironment(),
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
 })

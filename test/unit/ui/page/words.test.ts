@@ -4,13 +4,13 @@ import type { ServiceModel } from "../../../../ui/model/view-model.ts"
 // Stubs the browser globals that the page's modules use when they load.
 const place = { hash: "" }
 Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => null } })
-const { sizeText } = await import("../../../../ui/web/page/pools.ts")
+const { formatPoolSize } = await import("../../../../ui/web/page/pools.ts")
 const { arrowKeys } = await import("../../../../ui/web/page/services.ts")
 
 test("the displayed size of a pool is accurate", (t) => {
-  t.is(sizeText(254), "254")
-  t.is(sizeText(2 ** 64), "2·10^19")
-  t.is(sizeText(2 ** 80), "10^24")
+  t.is(formatPoolSize(254), "254")
+  t.is(formatPoolSize(2 ** 64), "2·10^19")
+  t.is(formatPoolSize(2 ** 80), "10^24")
 })
 
 test("the arrow keys move through the search results and keep the search", (t) => {

@@ -3,11 +3,11 @@
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { Layer2Command, Layer2Report } from "../../../../../actors/layer2/messages.ts"
-import { descriptorTable } from "../../../../../io/descriptors.ts"
+import { createDescriptorTable } from "../../../../../io/descriptors.ts"
 import type { Actor, Context, ThreadEntry } from "../../../../../supervision/actor.ts"
-import { realEnvironment } from "../../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../../supervision/reference.ts"
-import { refTo, startSystem } from "../../../../../supervision/system.ts"
+import { createActorRef, startSystem } from "../../../../../supervision/system.ts"
 import type { ThreadConfig } from "./layer2-thread.ts"
 import { log, print } from "./log.ts"
 import { fullTable, type Layer2Entry } from "../../../../support/speaker/tables.ts"
@@ -62,19 +62,19 @@ const speaker: Actor<ThreadEntry<Layer2Command>, SpeakerState, SpeakerMessage> =
 
 /** The argument has additional thread configuration as JSON. */
 const more = JSON.parse(process.argv[2] ?? "{}") as Partial<ThreadConfig>
-const config: ThreadConfig = { excludeInterfaces: "^(lo|skip.*)$", descriptors: descriptorTable(), ...more }
+const config: ThreadConfig = { excludeInterfaces: "^(lo|skip.*)$", descriptors: createDescriptorTable(), ...more }
 const entry: ThreadEntry<Layer2Command> = {
   kind: "module",
   url: new URL("./layer2-thread.ts", import.meta.url).href,
   config,
 }
-const system = startSystem({ name: "test", environment: realEnvironment(), log })
+const system = startSystem({ name: "test", environment: createRealEnvironment(), log })
 system.spawn({ id: "speaker", actor: speaker, config: entry })
 
 async function perform(command: SpeakerCommand): Promise<void> {
   switch (command.kind) {
     case "table":
-      return system.send(refTo<SpeakerMessage>("/speaker"), command)
+      return system.send(createActorRef<SpeakerMessage>("/speaker"), command)
     case "kill":
       return print({ kind: "killed", there: await system.kill(command.path) })
     case "snapshot":
