@@ -92,6 +92,6 @@ async function listAssignments(cluster: Cluster): Promise<ReadonlyMap<ServiceKey
   const all = result.objects
     .map(toServiceFacts)
     .map((service) => [service.key, parseCurrentAddresses(service)] as const)
-  // More than two addresses come from another load balancer.
+  // Troupe assigns at most two addresses, so a Service with more belongs to another load balancer.
   return new Map(all.filter(([, { length }]) => length === 1 || length === 2))
 }

@@ -20,7 +20,7 @@ export interface Histories {
 
 /** Limits concurrent requests, because each needs its own connection through the API server. */
 const batchSize = 16
-/** With more names, the entries are filtered here: request headers have a size limit. */
+/** Limits the names in a request's URL. With more, all entries are fetched and filtered locally. */
 const maxNamesInUrl = 40
 
 /** Reads the histories of the daemons. */

@@ -3,7 +3,7 @@ import { type ResourceType, parseResourceType, resourceTypeNames } from "../admi
 import { normalizeArguments } from "./command.ts"
 import type { NameKind } from "./live-names.ts"
 
-/** By command, the resource types that its arguments name. The first is assumed if the user types none. */
+/** The resource types that each command takes as arguments. The first one is the default. */
 const argumentTypes: Readonly<Record<string, readonly ResourceType[]>> = {
   diagnose: ["service"],
   explain: ["service", "node"],

@@ -133,7 +133,7 @@ export interface PoolStatus {
 /** A component's condition for its ConfigurationState. */
 export interface ConfigurationReport {
   readonly component: "controller" | "speaker"
-  /** Set for a speaker. */
+  /** The speaker's node. Absent for the controller. */
   readonly nodeName?: string
   readonly condition: ConfigurationCondition
   /** `frr` if the condition is about FRR's reload. Absent if it is about the validity of the resources. */
@@ -172,10 +172,8 @@ export interface ServiceReport {
 /** A problem that a speaker has detected for one Service. */
 export interface ServiceFinding {
   readonly service: ServiceKey
-  /** The Service's UID. */
   readonly uid: string
   readonly reason: FindingReason
-  /** Human-readable description. */
   readonly message: string
   /** Number of nodes that must report the same finding before the controller accepts it. Default 1. */
   readonly nodes?: number

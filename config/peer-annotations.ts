@@ -174,7 +174,7 @@ function readSources(text: string | undefined, addError: AddError): readonly str
   return parts.flatMap((part) => {
     const prefix = parsePrefix(part)
     if (prefix?.text === part) return [part]
-    const meant = prefix === undefined ? "is no prefix" : `has host bits set: ${prefix.text} is meant`
+    const meant = prefix === undefined ? "is not a prefix" : `has host bits set (did you mean ${prefix.text}?)`
     addError(field, `invalid ${apiGroup}/import-sources: "${part}" ${meant}`)
     return []
   })

@@ -15,7 +15,7 @@ export interface Snapshot {
 /** A validated IPAddressPool with the advertisements that select it. */
 export interface Pool {
   readonly name: string
-  /** In declaration order; a range contributes its blocks in ascending order. */
+  /** The pool's addresses as CIDR blocks, in declaration order. A range is split into blocks in ascending order. */
   readonly blocks: readonly Prefix[]
   readonly autoAssign: boolean
   readonly avoidBuggyIPs: boolean
@@ -49,7 +49,7 @@ export interface L2Advertisement {
   readonly nodeAddresses?: ReadonlyMap<Ip, string>
   /** Preference score by node; absent means 0. */
   readonly scores: ReadonlyMap<string, number>
-  /** Absent: MetalLB's election. */
+  /** The election policies from `troupe.dev/election-policy`. If absent, MetalLB's election applies. */
   readonly election?: readonly ElectionPolicy[]
 }
 
@@ -76,7 +76,7 @@ export interface BGPAdvertisement {
 /** A validated BGPPeer. */
 export interface Peer {
   readonly name: string
-  /** Empty: every node. */
+  /** Selects the nodes that open this session. An empty list selects all. */
   readonly nodeSelectors: readonly LabelSelector[]
   readonly session: PeerSession
   /** The password or key is in a Secret that was not read, so the session must not start. */
@@ -85,7 +85,7 @@ export interface Peer {
   readonly multihop?: true
   /** The peer's BFD profile, if it uses BFD (RFC 5882). */
   readonly bfd?: BFDProfileSpec
-  /** Present in the FRR modes. */
+  /** Additional settings for FRR. Absent with the built-in BGP. */
   readonly frr?: PeerForFrr
 }
 

@@ -15,7 +15,7 @@ const graceMs = (kind: Disruption["kind"]): number => (kind === "overwritten" ? 
 /** Disruptions of one kind, source and reason. */
 interface Series extends Disruption {
   readonly count: number
-  /** It repeats, and the next repetition is not overdue. */
+  /** True if the disruption has recurred, and the last one is recent enough to expect another. */
   readonly isOngoing: boolean
 }
 

@@ -78,7 +78,7 @@ export type NodeSession = { readonly node: string; readonly families?: readonly 
 /** A recent event from the daemons' history that affected clients of the Service. */
 export interface Disruption {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
-  /** The node. For `overwritten` it is the field manager, or empty if that is not known. */
+  /** The affected node. For the kind `overwritten`, the field manager that wrote the status, or empty if it is unknown. */
   readonly by: string
   readonly reason: string
   readonly agoMs: number

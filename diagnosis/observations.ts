@@ -292,7 +292,7 @@ export interface ObservedSession {
   readonly lastError?: string
   readonly lastNotification?: {
     readonly direction: "sent" | "received"
-    /** RFC 4271 §4.5. */
+    /** The error code of the NOTIFICATION (RFC 4271 §4.5). */
     readonly code: number
     readonly subcode: number
     readonly text: string

@@ -8,7 +8,7 @@ import { listServiceAddresses } from "../../diagnosis/words.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { requestProbe } from "../connect/debug-client.ts"
 
-/** Keeps a node below 7 ARP and NDP packets a second, replies included, and below the speaker's 10 requests a second. */
+/** Minimum time between a node's ARP or NDP packets. It also keeps probes below the speaker's 10 requests a second. */
 const packetIntervalMs = 150
 /** Bounds the queue at the speaker's own rate limit. */
 const maxServicesPerNode = 4

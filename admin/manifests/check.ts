@@ -17,7 +17,7 @@ export interface ManifestFinding {
   /** Absent for an object from the cluster. */
   readonly file?: string
   readonly line?: number
-  /** `IPAddressPool metallb-system/blue`. */
+  /** The affected object, such as `IPAddressPool metallb-system/blue`. */
   readonly object?: string
   readonly field?: string
   /** The message. It is MetalLB's text if MetalLB has the same rule. */

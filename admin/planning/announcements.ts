@@ -109,7 +109,7 @@ export interface SpeakerContext {
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly speakers: ReadonlySet<string> | "off"
   readonly loadBalancerClass: string
-  /** Absent if no speaker was queried. */
+  /** The state that running speakers reported. Absent if none was queried. */
   readonly live?: LiveSpeakerState
 }
 

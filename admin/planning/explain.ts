@@ -75,7 +75,7 @@ interface ProtocolExplanation {
 export interface ExplainOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
-  /** Absent if no speaker was queried. */
+  /** The state that running speakers reported. Absent if none was queried. */
   readonly live?: LiveSpeakerState
 }
 

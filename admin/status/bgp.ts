@@ -184,7 +184,7 @@ function describeRoutes({ groups, refused, nextHops }: RoutesReport): string[] {
       `local preference ${localPref}`,
       communities.length === 0 ? "no communities" : `communities ${communities.join(" ")}`,
       ...(med === undefined ? [] : [`MED ${med}`]),
-      ...(prepend === undefined ? [] : [`AS path longer by ${prepend}`]),
+      ...(prepend === undefined ? [] : [`AS path prepended ${times(prepend)}`]),
     ]
     lines.push(`    ${attributes.join(", ")}`)
     for (const prefix of sent) lines.push(`      ${prefix}`)

@@ -11,7 +11,7 @@ const maxPerPrefix = 16
  * does not recognize, and scans each text once.
  */
 export class Scrubber {
-  /** Search strings by prefix, longest first. */
+  /** The strings to remove, grouped by their prefix. Each group is sorted longest first. */
   readonly #needles = new Map<string, string[]>()
   /** Hashes of the first three characters of all search strings, to skip most positions quickly. */
   readonly #prefixHashes = new Uint8Array(1 << 16)

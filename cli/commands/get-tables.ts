@@ -6,7 +6,7 @@ import { formatServiceAge, formatAnnouncers, getServiceStatus } from "../../ui/t
 type Cells = Readonly<Record<string, string | number | undefined>>
 
 interface Row {
-  /** For JSON and YAML, where unknown fields are left out. */
+  /** The row as printed in JSON and YAML. Fields that could not be read are omitted. */
   readonly item: { readonly name: string; readonly [field: string]: unknown }
   readonly columns: Cells
   readonly wide: Cells

@@ -146,7 +146,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Serv
   ]
 }
 
-/** Describes the layer 2 node. If the address changes, also names a node that stays. */
+/** Formats a change of the layer 2 node. An unchanged node is shown only if the address changes. */
 function layer2Line({ before, after }: ServiceChange["announcements"]["layer2"], moved: boolean): readonly string[] {
   if (before !== after) return [`  layer 2  ${before ?? "none"} -> ${after ?? "none"}`]
   return moved && after !== undefined ? [`  layer 2  ${after}, stays`] : []

@@ -91,7 +91,7 @@ function* ofInstallation(
     yield createFinding(
       "unknown",
       "value speaker.frr.enabled",
-      "Helm does not record whether the parent chart sets it. If it does, FRR stays.",
+      "Helm does not record whether the parent chart sets this value. If it does, the FRR sidecar stays.",
     )
   yield* ofBgpBackend(installed, kept)
 }
@@ -184,7 +184,7 @@ function* ofConfiguration(
     yield createFinding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
 }
 
-/** Returns true for a status kind. */
+/** Returns true for an object that the daemons write, such as a ServiceL2Status or a ConfigurationState. */
 const isReport = ({ kind }: JsonObject): boolean => /Stat(us|e)$/.test(asString(kind))
 
 function* ofServices(

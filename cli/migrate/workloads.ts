@@ -26,7 +26,7 @@ export interface Workload {
   /** The manifest that Helm or kubectl applied last, or `live` if it is not recorded. */
   readonly applied: JsonObject
   readonly before: WorkloadSettings
-  /** Undefined if the chart's values are not in the cluster. */
+  /** The predicted settings after the migration. Undefined if the Helm values are not stored in the cluster. */
   readonly after: WorkloadSettings | undefined
 }
 

@@ -12,7 +12,7 @@ import { prefixContains } from "../../protocols/prefix.ts"
 /** The properties that determine whether Services can share an address. */
 export interface SharingTerms {
   readonly key: ServiceKey
-  /** For example `TCP/80`. */
+  /** The Service's ports, such as `TCP/80`. */
   readonly ports: readonly string[]
   /** Two Services share an address only under the same non-empty key. */
   readonly sharing: string

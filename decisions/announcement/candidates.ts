@@ -141,7 +141,7 @@ export function findExclusionIfAlive(node: string, context: ElectionContext): Ex
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
-  // If no candidate has the link, the address may be served through another interface.
+  // If the link is down on all candidates, keep them: clients may reach the address through another interface.
   const hasAlternative = speakers
     .values()
     .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))

@@ -5,7 +5,7 @@ import type { ElectionFacts } from "./policies.ts"
 
 /** The cluster-wide inputs of this node's decisions. Immutable. */
 export interface ClusterView {
-  /** This node. */
+  /** The node on which this speaker runs. */
   readonly nodeName: string
   readonly snapshot: Snapshot
   readonly nodes: ReadonlyMap<string, NodeFacts>
@@ -36,6 +36,6 @@ export interface ClusterView {
   readonly leaving?: boolean
   /** True if fast fail-over is on, so that decisions include the nodes that rank before this one. */
   readonly hasFailoverRanks?: boolean
-  /** Absent if no advertisement sets an election policy, or if gossip's facts are not available. */
+  /** The inputs of election policies. Absent if no advertisement sets a policy, or without access to gossip. */
   readonly election?: ElectionFacts
 }

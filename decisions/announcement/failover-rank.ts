@@ -32,7 +32,7 @@ export interface FailoverRank {
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /** Further nodes that rank before this one until gossip has spread its `sticky` claim or their drain. Absent if none. */
   readonly aheadWithStaleGossip?: readonly string[]
-  /** Present with the policy `sticky`. `usual` is true if this node would also be elected without any claim. */
+  /** Present with the policy `sticky`. `isDefaultLeader` is true if this node would also be elected without any claim. */
   readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 

@@ -62,7 +62,7 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
 }
 
 function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedCandidate): string {
-  const missing = unserved === undefined ? "" : `no endpoint for ${unserved} of the Services, `
+  const missing = unserved === undefined ? "" : `no local endpoint for ${unserved} of the Services on this address, `
   const ending = terminating === undefined ? "" : "only terminating endpoints, "
   const claimed = claim === undefined ? "" : `claim ${claim}, `
   const placed = place === undefined ? "" : `place ${place + 1}, `

@@ -12,7 +12,7 @@ export interface Announcement {
 }
 
 interface Layer2Announcement {
-  /** Absent: all addresses of the Service. */
+  /** The addresses announced by layer 2. Absent if these are all addresses of the Service. */
   readonly ips?: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
   /** True if this node leads but has none of the selected interfaces, so that it answers nothing. */

@@ -18,7 +18,7 @@ export interface ViewChange {
   readonly addressTags: ReadonlySet<number>
 }
 
-/** With more changed nodes, most Services are affected, and finding the others costs more than it saves. */
+/** If more nodes change at once, all Services are decided again, because most of them would be affected anyway. */
 const maxChangedNodes = 64
 
 /**

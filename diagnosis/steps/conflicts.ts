@@ -39,7 +39,10 @@ function otherHost(input: DiagnosisInput, address: string, mac: string): Conflic
   return {
     cause: "address-used-by-another-host",
     reasons: `another host answers for the address (MAC ${mac})`,
-    evidence: addresses.length === 0 ? [] : [`The nodes also know ${mac} as ${formatList(addresses)}.`],
+    evidence:
+      addresses.length === 0
+        ? []
+        : [`In the nodes' neighbor tables, ${mac} also has the address ${formatList(addresses)}.`],
     candidates: [
       { text: "The host has the address, statically or from a DHCP range that overlaps the pool" },
       { text: "The host is a router with proxy ARP, or another load balancer" },

@@ -143,7 +143,7 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
     return probably(
       "bgp-password-unexpected",
       "probably because the router expects no password",
-      `${address} accepts unsigned connections from ${node}.`,
+      `${address} accepts connections from ${node} without TCP MD5 or TCP-AO.`,
       password,
     )
   if (plain !== "silent" && plain !== "no-neighbour") return undefined

@@ -75,7 +75,7 @@ export interface ServiceModel {
   readonly createdMs?: number
   /** Nodes that answer ARP and NDP for it: usually one. */
   readonly layer2: readonly string[]
-  /** Set after a fail-over, until the status object shows it. */
+  /** The reason for a recent fail-over. Present until the ServiceL2Status names the new node. */
   readonly takeoverReason?: string
   /** Nodes that announce it to BGP peers, and have a session with one of them. */
   readonly bgp: readonly string[]

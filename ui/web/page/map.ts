@@ -15,7 +15,7 @@ interface MapProps extends Omit<Focus, "isCompact"> {
   readonly report?: (text: string) => void
 }
 
-/** With more nodes, small tiles replace the cards. */
+/** Maximum number of nodes that are shown as cards. Larger clusters get small tiles. */
 const maxCards = 36
 /** Beyond these, cards show counts instead of addresses, and sessions are not drawn as lines. */
 const maxDetailed = { nodes: 4, services: 12 }

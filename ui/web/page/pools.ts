@@ -21,7 +21,7 @@ type Owners = ReadonlyMap<string, readonly string[]>
 interface PoolProps {
   readonly pool: PoolModel
   readonly owners: Owners
-  /** Absent if there is no forecast. */
+  /** The estimated time until the pool is full. Absent if there is no forecast. */
   readonly fullInMs?: number
 }
 
@@ -38,7 +38,7 @@ function Pool({ pool: { name, autoAssign, ranges, usage, notes }, owners, fullIn
   `
 }
 
-/** With more assigned addresses in the cluster, ranges start folded. */
+/** Ranges are initially collapsed if the cluster has more assigned addresses than this. */
 const maxOpenAddresses = 24
 const maxCells = 256
 /** A larger range shows only its assigned addresses. */
