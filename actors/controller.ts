@@ -43,7 +43,7 @@ interface ControllerState {
   readonly leaving: ReadonlySet<string>
   readonly waiting: readonly ActorRef<"standing by">[]
   /** True if `lead` arrived while children were stopping. */
-  readonly leadAfter: boolean
+  readonly shouldLeadAfterStop: boolean
 }
 
 const largeMailbox = { capacity: 1_000_000, overflow: "drop-newest" } as const
@@ -60,7 +60,7 @@ export const controllerActor: Actor<ControllerConfig, ControllerState, Message> 
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },
   start(config, context) {
-    const idle = { config, children: [], leaving: new Set<string>(), waiting: [], leadAfter: false }
+    const idle = { config, children: [], leaving: new Set<string>(), waiting: [], shouldLeadAfterStop: false }
     return config.leading?.() === false ? idle : lead(idle, context)
   },
   receive(state, message, context) {
@@ -79,7 +79,7 @@ export const controllerActor: Actor<ControllerConfig, ControllerState, Message> 
 
 function lead(state: ControllerState, context: Self): ControllerState {
   if (state.children.length > 0) return state
-  if (state.leaving.size > 0) return { ...state, leadAfter: true }
+  if (state.leaving.size > 0) return { ...state, shouldLeadAfterStop: true }
   const { api, loadBalancerClass = "", namespace = "metallb-system", history, retention, probeStore } = state.config
   const writer = context.spawn({
     id: "writer",
@@ -100,7 +100,7 @@ function lead(state: ControllerState, context: Self): ControllerState {
   const watched = { services: true, configuration: true }
   const watches = context.spawn({ id: "api", actor: apiActor, config: { api, watched, subscriber: allocator } })
   const conditions = context.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api } })
-  return { ...state, children: [writer, allocator, watches, conditions], leadAfter: false }
+  return { ...state, children: [writer, allocator, watches, conditions], shouldLeadAfterStop: false }
 }
 
 function standBy(state: ControllerState, replyTo: ActorRef<"standing by">, context: Self): ControllerState {
@@ -113,7 +113,7 @@ function standBy(state: ControllerState, replyTo: ActorRef<"standing by">, conte
     children: [],
     leaving: new Set([...leaving, ...children.map(({ path }) => path)]),
     waiting: [...state.waiting, replyTo],
-    leadAfter: false,
+    shouldLeadAfterStop: false,
   }
   return next.leaving.size > 0 ? next : finishStandBy(next, context)
 }
@@ -129,5 +129,5 @@ function finishStandBy(state: ControllerState, context: Self): ControllerState {
   state.config.api.clearDesiredState()
   for (const replyTo of state.waiting) context.send(replyTo, "standing by")
   const next = { ...state, waiting: [] }
-  return state.leadAfter ? lead(next, context) : next
+  return state.shouldLeadAfterStop ? lead(next, context) : next
 }

@@ -12,11 +12,11 @@ import { witnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
 import type { DrainStatus, ShutdownPlan } from "./announcer/drain-messages.ts"
 import type { SplitBrainAction } from "./announcer/yield-to-witness.ts"
-import type { HandOverReply, Layer2Address, Layer2Command, Layer2Header, Layer2Table } from "./layer2/messages.ts"
+import type { HandOverReply, Layer2Address, Layer2Command, Layer2TableHeader, Layer2Table } from "./layer2/messages.ts"
 import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
 import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
-import type { BgpThread, ThreadDemand, PeersCommand, PeersStatus } from "./peers/messages.ts"
+import type { BgpThread, RequiredBgpThreads, PeersCommand, PeersStatus } from "./peers/messages.ts"
 import { peersActor } from "./peers/peers.ts"
 import type { HistoryCommand } from "./history/messages.ts"
 import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
@@ -84,7 +84,7 @@ type Message =
   | SpeakerMessage
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpThread }
-  | ThreadDemand
+  | RequiredBgpThreads
   /** The thread has been unused for `unneededMs`. */
   | { readonly kind: "unneeded"; readonly thread: BgpThread }
   | { readonly kind: "announcer-started" }
@@ -113,7 +113,7 @@ interface SpeakerState {
   /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: Snapshot | undefined
   /** A replica of the layer 2 table, for a restarted announcer. */
-  readonly lastTable: Replica<Layer2Header, Ip, Layer2Address>
+  readonly lastTable: Replica<Layer2TableHeader, Ip, Layer2Address>
   /** A replica of the BGP thread's desired state, for a restarted `peers` actor. */
   readonly lastPeers: Replica<PeerList, string, PrefixRoutes>
   /** A restarted gossip thread starts with the first key, and is sent this keyring. Absent before the first rotation. */
@@ -344,7 +344,11 @@ const withThread = (
 const unneededMs = 60_000
 
 /** Starts and stops the BGP and BFD threads on demand. Each costs about 14 MB. */
-function onThreadDemand(state: SpeakerState, { hasPeers, bfd }: ThreadDemand, context: Context<Message>): SpeakerState {
+function onThreadDemand(
+  state: SpeakerState,
+  { hasPeers, bfd }: RequiredBgpThreads,
+  context: Context<Message>,
+): SpeakerState {
   let next = state
   // The FRR backend always runs, because it has to remove the peers of an earlier process. It needs no thread.
   const needed = { bgp: hasPeers || state.config.frr !== undefined, bfd }

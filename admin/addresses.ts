@@ -1,9 +1,9 @@
 import { UserError } from "../common/user-error.ts"
 import {
   type AddressRecords,
-  formatRecords,
+  formatAddressRecords,
   maxRecordBytes,
-  parseRecords,
+  parseAddressRecords,
   retentionConfigMap,
 } from "../config/address-records.ts"
 import type { ConfigMapStore } from "../config/config-map-store.ts"
@@ -53,7 +53,7 @@ export async function importAddresses(
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
-    const assignments = formatRecords(records)
+    const assignments = formatAddressRecords(records)
     if (assignments.length > maxRecordBytes)
       throw new UserError(`Nothing was imported because the records would exceed ${maxRecordBytes} bytes.`)
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
@@ -83,7 +83,10 @@ function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKe
 async function readRecords(store: ConfigMapStore) {
   const result = await store.read()
   if (!result.ok) throw new UserError(`Cannot read ConfigMap ${retentionConfigMap}: ${result.error}`)
-  return { stored: result.value, records: new Map(parseRecords(result.value?.data["assignments"] ?? "").records) }
+  return {
+    stored: result.value,
+    records: new Map(parseAddressRecords(result.value?.data["assignments"] ?? "").records),
+  }
 }
 
 async function listAssignments(cluster: Cluster): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {

@@ -50,7 +50,7 @@ export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions
 }
 
 /** Returns the name and, for a Service, its addresses. Layer 2 entries name only addresses. */
-export function withAddresses(name: string, entries: readonly SourcedHistoryEntry[]): readonly string[] {
+export function expandSubjectToAddresses(name: string, entries: readonly SourcedHistoryEntry[]): readonly string[] {
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
   )

@@ -25,12 +25,12 @@ export function readBody(request: IncomingMessage): Promise<Buffer> {
     })
     request.on("end", () => resolve(Buffer.concat(chunks)))
     request.on("error", reject)
-    request.on("close", () => reject(new ConnectionLost()))
+    request.on("close", () => reject(new ConnectionLostError()))
   })
 }
 
 /** The client disconnected before its request was complete. */
-export class ConnectionLost extends Error {}
+export class ConnectionLostError extends Error {}
 
 export function parseMediaType(header: string | undefined): string {
   return (header ?? "").split(";")[0]?.trim().toLowerCase() ?? ""

@@ -16,7 +16,7 @@ export interface FailureInjection {
   applies: (method: string, path: string) => boolean
 }
 
-export function createChaos(): FailureInjection {
+export function createFailureInjection(): FailureInjection {
   return {
     delayMs: 0,
     errorRate: 0,

@@ -5,7 +5,7 @@ import { buildOpenApiV2 } from "./openapi-v2.ts"
 import { buildOpenApiDocument, buildOpenApiIndex } from "./openapi.ts"
 import type { KindRegistry } from "./registry.ts"
 import { finishResponse, respondJson, respondText } from "./respond.ts"
-import { PageNotFound } from "./routes.ts"
+import { PageNotFoundError } from "./routes.ts"
 
 /**
  * Serves health, version, discovery and OpenAPI paths. Returns true if it handled the request.
@@ -44,7 +44,7 @@ export function serveNonResourcePath(
   }
   if (path.startsWith("/openapi/v3/")) {
     const document = buildOpenApiDocument(registry, parts.slice(2))
-    if (document === undefined) throw new PageNotFound()
+    if (document === undefined) throw new PageNotFoundError()
     response.setHeader("cache-control", query.has("hash") ? "public, immutable" : "no-cache, private")
     respondJson(response, 200, document)
     return true
@@ -61,7 +61,7 @@ export function serveNonResourcePath(
     }
   }
   const document = buildLegacyDiscovery(registry, parts)
-  if (document === undefined) throw new PageNotFound()
+  if (document === undefined) throw new PageNotFoundError()
   respondJson(response, 200, document)
   return true
 }

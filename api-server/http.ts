@@ -2,7 +2,7 @@ import { stringifyExactJson } from "../common/exact-json.ts"
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import { setTimeout as sleep } from "node:timers/promises"
 import { stringify as yamlText } from "yaml"
-import { ConnectionLost, parseMediaType, readBody } from "./body.ts"
+import { ConnectionLostError, parseMediaType, readBody } from "./body.ts"
 import { type FailureInjection, drawInjectedFailure } from "./chaos.ts"
 import { serveNonResourcePath } from "./documents.ts"
 import type { ResourceRequest, ResourceHandlers } from "./handlers.ts"
@@ -10,7 +10,7 @@ import { negotiateFormat } from "./negotiate.ts"
 import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
 import { respondJson, respondText, addWarningHeaders } from "./respond.ts"
-import { PageNotFound, resolveResourcePath } from "./routes.ts"
+import { PageNotFoundError, resolveResourcePath } from "./routes.ts"
 import { ApiError, badRequestError, invalidOptionsError, unsupportedValue, tooManyRequestsError } from "./status.ts"
 import type { Store } from "./store.ts"
 import { isWatch, serveWatch } from "./watch.ts"
@@ -65,9 +65,9 @@ export class ApiListener {
     try {
       await this.#handle(request, response)
     } catch (error) {
-      if (response.headersSent || response.destroyed || error instanceof ConnectionLost) {
+      if (response.headersSent || response.destroyed || error instanceof ConnectionLostError) {
         response.destroy()
-      } else if (error instanceof PageNotFound) {
+      } else if (error instanceof PageNotFoundError) {
         respondText(response, 404, "404 page not found\n")
       } else if (error instanceof ApiError) {
         for (const [name, value] of Object.entries(error.headers)) response.setHeader(name, value)
@@ -97,7 +97,7 @@ export class ApiListener {
     if (failure === "too-many-requests") throw tooManyRequestsError()
     if (failure === "internal-error") throw new ApiError(500, "InternalError", "Internal error occurred: injected")
     if (serveNonResourcePath(this.#options.registry, request, response, path, parts, query)) return
-    if (parts[0] !== "api" && parts[0] !== "apis") throw new PageNotFound()
+    if (parts[0] !== "api" && parts[0] !== "apis") throw new PageNotFoundError()
     await this.#resource(request, response, method, parts, query, failure === "lost-answer")
   }
 
@@ -131,7 +131,7 @@ export class ApiListener {
       wanted,
     }
     if (watching) {
-      if (!kind.verbs.includes("watch")) throw new PageNotFound()
+      if (!kind.verbs.includes("watch")) throw new PageNotFoundError()
       addWarningHeaders(response, warnings)
       this.#watch(call, response)
       return

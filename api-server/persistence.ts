@@ -4,7 +4,7 @@ import { isObject } from "./object.ts"
 import type { Store, StoreDump } from "./store.ts"
 
 /** Saves the store to a JSON file atomically, at most once per interval. A crash loses the unsaved changes. */
-export class Persistence {
+export class StorePersistence {
   readonly #store: Store
   readonly #file: string
   readonly #intervalMs: number

@@ -5,7 +5,7 @@ export interface ProtobufField {
   readonly name: string
   /** A scalar, `map:` of a type, or the name of another message. */
   readonly type: string
-  readonly many: boolean
+  readonly isRepeated: boolean
   /** True if the field is omitted from JSON when it is empty. */
   readonly optional: boolean
 }
@@ -53,7 +53,7 @@ function fieldOf(text: string): [number, ProtobufField] {
     {
       name: name === "." ? "" : name.replace("?", ""),
       type: type.startsWith("map:") ? type : type.replace("*", ""),
-      many: type.endsWith("*") && !type.startsWith("map:"),
+      isRepeated: type.endsWith("*") && !type.startsWith("map:"),
       optional: name.endsWith("?"),
     },
   ]

@@ -91,7 +91,7 @@ function decodeMessage(message: ProtobufMessage, bytes: Uint8Array, depth: numbe
   for (const { number, value } of fieldsOf(bytes)) {
     const field = message.get(number)
     if (field === undefined) continue
-    const { name, type, many, optional } = field
+    const { name, type, isRepeated: many, optional } = field
     if (type.startsWith("map:")) {
       const entry = mapEntry(type.slice("map:".length), value, depth)
       const map = (result[name] ??= {}) as JsonObject

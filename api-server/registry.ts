@@ -1,19 +1,19 @@
 import type { ResourceDefinition } from "./definition.ts"
 import type { ServedKind } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
-import { type Conversion, createCustomKinds } from "./kinds/custom.ts"
+import { type VersionConverter, createCustomKinds } from "./kinds/custom.ts"
 
 /** The resources that are served now: the built-in ones, and one set per registered definition. */
 export class KindRegistry {
   readonly #builtin: readonly ServedKind[]
   readonly #custom = new Map<string, readonly ServedKind[]>()
-  readonly #conversions: Readonly<Record<string, Conversion>>
+  readonly #conversions: Readonly<Record<string, VersionConverter>>
   #byPath = new Map<string, ServedKind>()
   #kinds: readonly ServedKind[] = []
   #openApi: JsonObject | undefined
 
   /** `conversions` by resource, e.g. `bgppeers.metallb.io`. */
-  constructor(builtin: readonly ServedKind[], conversions: Readonly<Record<string, Conversion>>) {
+  constructor(builtin: readonly ServedKind[], conversions: Readonly<Record<string, VersionConverter>>) {
     this.#builtin = builtin
     this.#conversions = conversions
     this.#index()

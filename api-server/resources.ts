@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto"
 import { validateObject, decodeBody, normalizeObject } from "./admission.ts"
 import { type DeleteOptions, ObjectDeleter } from "./deletion.ts"
-import { serverSideApply, updateManagedFields, type FieldWrite } from "./fields/managers.ts"
+import { serverSideApply, updateManagedFields, type FieldManagerWrite } from "./fields/managers.ts"
 import {
   bumpGeneration,
   toStorageVersion,
@@ -174,7 +174,7 @@ export class ResourceStore {
     const name = metadata.name ?? ""
     const key: ObjectKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
     if (this.#store.get(key) !== undefined) throw alreadyExistsError(kind, name)
-    if (this.#store.full) throw new ApiError(507, "InsufficientStorage", "the store has reached its object limit")
+    if (this.#store.isFull) throw new ApiError(507, "InsufficientStorage", "the store has reached its object limit")
     const refused = kind.rules.allocate?.(ready, undefined) ?? []
     if (refused.length > 0) throw invalidObjectError(kind, name, refused)
     return toServedVersion(kind, target.dryRun ? ready : this.#store.put(key, ready))
@@ -287,7 +287,7 @@ export class ResourceStore {
     throw badRequestError(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${text}`)
   }
 
-  #write(target: RequestTarget): FieldWrite {
+  #write(target: RequestTarget): FieldManagerWrite {
     const { kind, subresource } = target
     const other = kind.custom ? ["spec", "metadata"] : ["spec"]
     return {

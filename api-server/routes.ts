@@ -12,7 +12,7 @@ export interface ResourcePath {
 }
 
 /** An unknown path. The response is plain text, as from kube-apiserver. */
-export class PageNotFound extends Error {}
+export class PageNotFoundError extends Error {}
 
 /**
  * Resolves an `/api/…` or `/apis/…` path.
@@ -37,10 +37,10 @@ export function resolveResourcePath(registry: KindRegistry, path: readonly strin
   const misplaced = kind !== undefined && (more.length > 0 || (!kind.namespaced && namespace !== ""))
   if (kind === undefined || misplaced) {
     const builtinGroup = registry.kinds.some((known) => known.group === group && !known.custom)
-    if (!builtinGroup || resource === "") throw new PageNotFound()
+    if (!builtinGroup || resource === "") throw new PageNotFoundError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }
-  if (kind.namespaced && namespace === "" && name !== "") throw new PageNotFound()
+  if (kind.namespaced && namespace === "" && name !== "") throw new PageNotFoundError()
   if (subresource !== "" && !(servedSubresources.has(subresource) && kind.subresources.includes(subresource))) {
     if (kind.subresources.includes(subresource)) throw methodNotAllowedError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})

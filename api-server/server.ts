@@ -1,16 +1,16 @@
 import { once } from "node:events"
 import { unlink } from "node:fs/promises"
-import { type FailureInjection, createChaos } from "./chaos.ts"
+import { type FailureInjection, createFailureInjection } from "./chaos.ts"
 import type { ResourceDefinition } from "./definition.ts"
 import { EventExpiry } from "./expiry.ts"
 import { ResourceHandlers } from "./handlers.ts"
 import { ApiListener } from "./http.ts"
 import { ServiceAllocator } from "./kinds/allocator.ts"
 import { createBuiltinKinds } from "./kinds/builtin.ts"
-import type { Conversion } from "./kinds/custom.ts"
+import type { VersionConverter } from "./kinds/custom.ts"
 import { validateDefinition } from "./kinds/definition-validation.ts"
 import { cloneJson, type JsonObject, type KubeObject } from "./object.ts"
-import { Persistence } from "./persistence.ts"
+import { StorePersistence } from "./persistence.ts"
 import { KindRegistry } from "./registry.ts"
 import { toServedVersion } from "./forms.ts"
 import { toStoreKey, ResourceStore, type RequestTarget } from "./resources.ts"
@@ -24,7 +24,7 @@ export interface EmbeddedApiOptions {
   /** CustomResourceDefinitions to serve from the start. */
   readonly definitions: readonly ResourceDefinition[]
   /** Version conversions by CRD name, such as `bgppeers.metallb.io`. Without one, only `apiVersion` changes. */
-  readonly conversions?: Readonly<Record<string, Conversion>>
+  readonly conversions?: Readonly<Record<string, VersionConverter>>
   /** Objects to create at start if they do not exist, in order. List namespaces first. */
   readonly seeds?: readonly JsonObject[]
   /** A JSON file in which the objects are saved across restarts. */
@@ -60,7 +60,7 @@ export interface EmbeddedApi {
   /** Direct access to objects, with the same validation as over HTTP. */
   readonly objects: ObjectAccess
   readonly revision: () => number
-  readonly counts: () => EmbeddedCounts
+  readonly counts: () => EmbeddedApiCounts
   /** Drops the watch history. Watches from an earlier revision get 410 Expired. */
   compact(): void
   /** Ends every open watch. */
@@ -68,7 +68,7 @@ export interface EmbeddedApi {
   close(): Promise<void>
 }
 
-export interface EmbeddedCounts {
+export interface EmbeddedApiCounts {
   readonly objects: number
   readonly watches: number
   readonly requests: number
@@ -102,7 +102,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   const persistence =
     options.persistTo === undefined
       ? undefined
-      : new Persistence(store, options.persistTo, options.persistIntervalMs ?? 200)
+      : new StorePersistence(store, options.persistTo, options.persistIntervalMs ?? 200)
 
   const expiry = new EventExpiry(store, nowMs, {
     seconds: options.eventSeconds ?? 3600,
@@ -147,7 +147,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   store.history.compact(store.revision)
 
   const handlers = new ResourceHandlers(store, resources, nowMs)
-  const chaos: FailureInjection = { ...createChaos(), ...options.chaos }
+  const chaos: FailureInjection = { ...createFailureInjection(), ...options.chaos }
   const shared = {
     store,
     registry,

@@ -31,7 +31,7 @@ export class Store {
     return this.#count
   }
 
-  get full(): boolean {
+  get isFull(): boolean {
     return this.#count >= this.#maxObjects
   }
 

@@ -3,7 +3,7 @@
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { runIpBatch, run } from "../lab/run.ts"
+import { runIpBatch, runProgram } from "../lab/run.ts"
 import { checkPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { createLabLayout } from "../lab/layout.ts"
@@ -45,7 +45,7 @@ try {
     const atRest = (speakersCpuSeconds(lab) - restFrom) / 5
     const cpuFrom = speakersCpuSeconds(lab)
     const fromMs = performance.now()
-    const { out, code } = await run(process.execPath, [entry, "diagnose", "--lab", values.name], {
+    const { out, code } = await runProgram(process.execPath, [entry, "diagnose", "--lab", values.name], {
       timeoutMs: 1_800_000,
     })
     const tookSeconds = (performance.now() - fromMs) / 1000

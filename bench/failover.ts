@@ -13,7 +13,7 @@ import { checkPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { lossyNodes } from "./failover/lossy.ts"
 import { createLabLayout } from "../lab/layout.ts"
-import { run } from "../lab/run.ts"
+import { runProgram } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
 import { monotonicMs, type Prober, probe } from "../test/support/lab/arp-watch.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -39,7 +39,7 @@ const inject: Readonly<Record<Fault, (lab: Lab, node: string) => Promise<Repair>
     return async () => lab.startSpeaker(node)
   },
   async link(lab, node) {
-    const set = (state: string) => run("ip", ["-n", lab.layout.switch.namespace, "link", "set", node, state])
+    const set = (state: string) => runProgram("ip", ["-n", lab.layout.switch.namespace, "link", "set", node, state])
     await set("down")
     return async () => void (await set("up"))
   },

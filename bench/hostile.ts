@@ -15,7 +15,7 @@ import { type Lab, getNodeHost, startLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
 import { systemNamespace } from "../lab/objects.ts"
 import { buildTroupeCommand } from "../lab/processes.ts"
-import { run } from "../lab/run.ts"
+import { runProgram } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
@@ -95,7 +95,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
     const names = lab.layout.nodes.map(({ name }) => name)
     const inClient = ["ip", "netns", "exec", lab.layout.client.namespace]
     const arping = ["-i", "eth0", "-C", "1", "-w", "1", ipv4]
-    const probe = async () => (await run("ip", [...inClient.slice(1), "arping", ...arping])).code === 0
+    const probe = async () => (await runProgram("ip", [...inClient.slice(1), "arping", ...arping])).code === 0
     for (const attack of onSpeaker) {
       if (!attacks.includes(attack)) continue
       const args = [process.execPath, attacker, attack, address, "7946", `${seconds}`, ...names, ipv6]

@@ -9,7 +9,7 @@ import { checkPrerequisites } from "../lab/lock.ts"
 import { startLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
 import { buildService } from "../lab/objects.ts"
-import { run } from "../lab/run.ts"
+import { runProgram } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
@@ -27,7 +27,7 @@ try {
     const file = path.join(directory, "service.json")
     fs.writeFileSync(file, JSON.stringify(object))
     const began = performance.now()
-    const applied = await run("kubectl", ["--kubeconfig", getKubeconfigPath(lab.layout), "apply", "-f", file])
+    const applied = await runProgram("kubectl", ["--kubeconfig", getKubeconfigPath(lab.layout), "apply", "-f", file])
     if (applied.code !== 0) throw new Error(applied.error)
     const appliedMs = performance.now() - began
     const ip = await until("an address", 20_000, () => waitForAddress(lab, object.metadata.name), 2)

@@ -7,7 +7,7 @@
 // kube-controller-manager and Troupe's controller. Each run prints the roles that the node really had, and the controllers' log.
 import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { routeApi, runShellOnHost, stackedPackages } from "../dev-cluster/stacked.ts"
+import { routeApiTraffic, runShellOnHost, stackedPackages } from "../dev-cluster/stacked.ts"
 import { addClusterService, installTroupe } from "../dev-cluster/troupe.ts"
 import { waitForArpReply } from "../lab/actions.ts"
 import type { Host } from "../lab/layout.ts"
@@ -31,7 +31,7 @@ async function prepare(cluster: DevCluster, role: string) {
   const survivors = layout.nodes.filter((node) => node !== victim)
   if (victim === undefined || survivors[0] === undefined) throw new Error("no controller leads")
   const unpins = await Promise.all(survivors.map((node) => pinApiServer(node, role === "api-server" ? victim : node)))
-  await routeApi(layout, layout.controlPlane, survivors[0])
+  await routeApiTraffic(layout, layout.controlPlane, survivors[0])
   if (!fits("etcd", victim)) await moveEtcdLeader(cluster, role === "etcd" ? victim : survivors[0])
   if (!fits("manager", victim)) await moveManagerAway(cluster, role === "manager" ? survivors : [victim])
   return { victim, survivors, unpins }

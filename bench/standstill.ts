@@ -6,10 +6,10 @@
 //
 // `--seconds` is the length of the pause. `--after` is the controller's `--dead-node-after`, in seconds.
 import { setTimeout } from "node:timers/promises"
-import { run } from "../lab/run.ts"
+import { runProgram } from "../lab/run.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { startSteadyClient } from "../dev-cluster/steady-client.ts"
+import { startPollingClient } from "../dev-cluster/steady-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import { listDeadNodeEvents } from "./false-fences/deaths.ts"
 import { stopProcesses } from "./false-fences/disturbances.ts"
@@ -26,7 +26,8 @@ const rows: object[] = []
 const inSeconds = (ms: number): number => Number((ms / 1000).toFixed(1))
 
 async function standStill(cluster: DevCluster, node: string, seconds: number): Promise<void> {
-  const setLink = (is: "up" | "down") => run("ip", ["-n", cluster.layout.switch.namespace, "link", "set", node, is])
+  const setLink = (is: "up" | "down") =>
+    runProgram("ip", ["-n", cluster.layout.switch.namespace, "link", "set", node, is])
   await setLink("down")
   try {
     await stopProcesses(cluster, node, seconds)
@@ -39,7 +40,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
   await setTimeout(settledMs)
   const node = cluster.layout.nodes.at(-1)?.name ?? ""
   const before = await listDeadNodeEvents(cluster)
-  const client = startSteadyClient(cluster.layout.client.namespace, ip)
+  const client = startPollingClient(cluster.layout.client.namespace, ip)
   try {
     const answers = () => client.results.filter(({ answer }) => answer === node)
     await until(`answers of ${node}`, 30_000, async () => answers().length > 5)

@@ -22,7 +22,7 @@ export interface GossipConfig {
    * Ignores all traffic until the first `peers` message. Otherwise a speaker that has not reached the API server could
    * be elected for addresses that it does not know.
    */
-  readonly silentUntilPeers?: boolean
+  readonly isSilentUntilPeers?: boolean
   /** The initial node metadata. If absent, none is published, as in MetalLB. */
   readonly nodeMeta?: NodeMeta
   /** Rings with different labels do not mix. At most 255 bytes of UTF-8. */
@@ -40,7 +40,7 @@ export interface ResolvedGossipConfig {
   readonly settings: SwimSettings
   readonly overheadBytes: number
   readonly nodeMeta: NodeMeta | undefined
-  readonly silentUntilPeers: boolean
+  readonly isSilentUntilPeers: boolean
 }
 
 /** Validates the configuration and derives the keys. An error names the field and the rule, never the key. */
@@ -81,7 +81,7 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
     settings,
     overheadBytes,
     nodeMeta: config.nodeMeta,
-    silentUntilPeers: config.silentUntilPeers ?? false,
+    isSilentUntilPeers: config.isSilentUntilPeers ?? false,
   })
 }
 

@@ -1,5 +1,5 @@
 import { decodePacket, encodePacket, type PacketSecurity } from "../protocols/memberlist/packet.ts"
-import { deriveMetallbKeys, type Sealing } from "../protocols/memberlist/encryption.ts"
+import { deriveMetallbKeys, type EncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { NetworkError, TcpListener, UdpPort } from "../supervision/environment.ts"
@@ -14,7 +14,7 @@ import {
   type SwimState as MachineState,
 } from "./swim/state.ts"
 import { step } from "./swim/step.ts"
-import { KnownRing } from "./known-ring.ts"
+import { KnownMemberAddresses } from "./known-ring.ts"
 import type { GossipCommand, GossipCounters, GossipKeys, Members, VerifyRequest } from "./messages.ts"
 import { openGossipSockets } from "./sockets.ts"
 import { encodeNodeMeta } from "./node-meta.ts"
@@ -43,7 +43,7 @@ interface GossipState {
   readonly udp: UdpPort
   readonly listener: TcpListener
   readonly streams: GossipStreams
-  readonly ring: KnownRing
+  readonly ring: KnownMemberAddresses
   readonly peerKeys: PeerKeys
   readonly errorCounter: ErrorCounter
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
@@ -140,9 +140,9 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const { environment, log, self, timers } = context
   const { settings, keys, label } = config
   const security = { keys, label, acceptPlain: !settings.gossipVerifyIncoming }
-  const inbound = { open: !config.silentUntilPeers }
+  const inbound = { open: !config.isSilentUntilPeers }
   const dispatch = (event: SwimEvent) => context.send(self, { kind: "machine", event })
-  const ring = new KnownRing()
+  const ring = new KnownMemberAddresses()
   const peerKeys = new PeerKeys(keys)
   const errorCounter = new ErrorCounter(log)
   const datagrams = { received: 0, read: 0 }
@@ -343,7 +343,7 @@ function sealing(
   { settings }: ResolvedGossipConfig,
   key: Uint8Array | undefined,
   context: Gossip,
-): Sealing | undefined {
+): EncryptionParameters | undefined {
   return key && settings.gossipVerifyOutgoing ? { key, nonce: context.environment.random.bytes(12) } : undefined
 }
 

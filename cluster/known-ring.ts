@@ -1,7 +1,7 @@
 import { getNodeEndpoint, type SwimState } from "./swim/state.ts"
 
 /** The addresses of members and expected peers. Their streams are evicted last. */
-export class KnownRing {
+export class KnownMemberAddresses {
   #machine: SwimState | undefined
   /** Computed lazily, because every membership change invalidates it. */
   #addresses: ReadonlySet<string> | undefined

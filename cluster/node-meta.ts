@@ -25,7 +25,7 @@ const ipv6From = 64
 type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
 /** Encodes the sections with as many subnets and claims as fit into `budgetBytes`. */
-export function encodeSections(
+export function encodeMetaSections(
   { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
   budgetBytes: number,
 ): readonly number[] {
@@ -58,7 +58,7 @@ export function encodeSections(
 }
 
 /** Returns undefined if the data is truncated or a known section is invalid. */
-export function decodeSections(bytes: Uint8Array): Sections | undefined {
+export function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
   let sections: Sections = {}
   for (let at = 0; at < bytes.length; ) {
     const length = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
@@ -93,7 +93,7 @@ function decodeDownLinks(bytes: Uint8Array): DownLinks | undefined {
   return subnets && { interfaces, subnets }
 }
 
-function encodeSubnet({ interface: tag, prefix: text }: MetaSubnet): readonly number[] | undefined {
+function encodeSubnet({ interface: tag, prefix: text }: NodeMetaSubnet): readonly number[] | undefined {
   const prefix = parsePrefix(text)
   if (prefix === undefined) return undefined
   const { length, family, address } = prefix
@@ -104,7 +104,7 @@ function encodeSubnet({ interface: tag, prefix: text }: MetaSubnet): readonly nu
 function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
   const [complete] = bytes
   if (complete === undefined) return undefined
-  const list: MetaSubnet[] = []
+  const list: NodeMetaSubnet[] = []
   for (let at = 1; at < bytes.length; ) {
     const code = bytes[at + 2]
     if (code === undefined) return undefined
@@ -134,7 +134,7 @@ const tagBytes = 3
 const maxGroupSize = 255
 
 /** Encodes the leading claims that fit into `budgetBytes`. */
-export function encodeClaims(claims: readonly MetaClaim[], budgetBytes: number): readonly number[] {
+export function encodeClaims(claims: readonly NodeMetaClaim[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let left = budgetBytes
   for (const { address, epoch } of claims) {
@@ -153,8 +153,8 @@ export function encodeClaims(claims: readonly MetaClaim[], budgetBytes: number):
 }
 
 /** Returns undefined if the data is truncated. */
-export function decodeClaims(bytes: Uint8Array): readonly MetaClaim[] | undefined {
-  const claims: MetaClaim[] = []
+export function decodeClaims(bytes: Uint8Array): readonly NodeMetaClaim[] | undefined {
+  const claims: NodeMetaClaim[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let at = 0; at < bytes.length; ) {
     if (at + claimsHeadBytes > bytes.length) return undefined
@@ -177,9 +177,9 @@ export interface NodeMeta {
   /** The MACs of the interfaces that can announce, as `52:54:00:12:34:56`. */
   readonly macs: readonly string[]
   /** The subnets of those interfaces. Absent until they are known. */
-  readonly subnets?: MetaSubnets
+  readonly subnets?: NodeMetaSubnets
   /** The addresses that this node keeps under the `sticky` policy. If absent, its earlier claims still apply. */
-  readonly claims?: readonly MetaClaim[]
+  readonly claims?: readonly NodeMetaClaim[]
   /** The node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
   /** The node does not take part in layer 2 liveness detection. */
@@ -193,23 +193,23 @@ export interface DownLinks {
   /** The `hashInterfaceName` of each such link that an L2Advertisement names. */
   readonly interfaces: readonly number[]
   /** The subnets that only these links reach. */
-  readonly subnets: readonly MetaSubnet[]
+  readonly subnets: readonly NodeMetaSubnet[]
 }
 
 /** The subnets of a node's interfaces. */
-export interface MetaSubnets {
-  readonly list: readonly MetaSubnet[]
+export interface NodeMetaSubnets {
+  readonly list: readonly NodeMetaSubnet[]
   /** False if the list was truncated. */
   readonly complete: boolean
 }
-export interface MetaSubnet {
+export interface NodeMetaSubnet {
   /** The `hashInterfaceName` of the interface's name. */
   readonly interface: number
   /** A CIDR, such as `192.0.2.0/24`. */
   readonly prefix: string
 }
 /** A node's claim to an address with the `sticky` policy. */
-export interface MetaClaim {
+export interface NodeMetaClaim {
   /** The `hashAddress` of the claimed address. */
   readonly address: number
   /** From 1 to 65535. A node that takes the address over uses the highest known epoch plus one. */
@@ -217,9 +217,9 @@ export interface MetaClaim {
 }
 
 /** The first metadata version whose speakers support election policies. */
-export const policiesVersion = 2
+export const minPoliciesMetaVersion = 2
 /** The first metadata version whose speakers support drains. */
-export const drainVersion = 2
+export const minDrainMetaVersion = 2
 /** The version of node metadata that this speaker publishes. */
 export const nodeMetaVersion = 2
 const prefix = [0x54, 0x72] as const
@@ -237,7 +237,7 @@ export function encodeNodeMeta(meta: NodeMeta): Uint8Array {
     return bytes === undefined ? [] : [bytes]
   })
   const head = [...prefix, version, ...(version === 1 ? [] : [macs.length]), ...macs.flatMap((mac) => [...mac])]
-  return Uint8Array.from(version === 1 ? head : [...head, ...encodeSections(meta, maxBytes - head.length)])
+  return Uint8Array.from(version === 1 ? head : [...head, ...encodeMetaSections(meta, maxBytes - head.length)])
 }
 
 /** Decodes node metadata, skipping unknown sections. Returns undefined for foreign or truncated data. Never throws. */
@@ -252,7 +252,7 @@ export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefin
   const macs: string[] = []
   for (let at = from; at < to; at += 6) macs.push(formatMac(meta.subarray(at, at + 6)))
   if (version === 1) return { version, macs }
-  const sections = decodeSections(meta.subarray(to))
+  const sections = decodeMetaSections(meta.subarray(to))
   return sections && { version, macs, ...sections }
 }
 

@@ -1,5 +1,5 @@
 import { maxRingSize, computeStreamLimits } from "../protocols/memberlist/numbers.ts"
-import type { Sealing } from "../protocols/memberlist/encryption.ts"
+import type { EncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { PushPull, StreamMessage } from "../protocols/memberlist/message.ts"
 import type { PacketSecurity } from "../protocols/memberlist/packet.ts"
 import {
@@ -11,7 +11,7 @@ import {
 } from "../protocols/memberlist/stream.ts"
 import type { Network, TcpConnection, TcpHandlers } from "../supervision/environment.ts"
 import { type StreamUsage, inboundStreamLimits, selectEviction } from "./stream-eviction.ts"
-import type { KnownRing } from "./known-ring.ts"
+import type { KnownMemberAddresses } from "./known-ring.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
 import type { PeerKeys } from "./peer-keys.ts"
 
@@ -23,9 +23,9 @@ export interface StreamsOptions {
   readonly sourceAddress: string | undefined
   readonly peerKeys: PeerKeys
   /** Returns the key with a new nonce for one message, or undefined if encryption is off. */
-  readonly sealing: (key: Uint8Array | undefined) => Sealing | undefined
+  readonly sealing: (key: Uint8Array | undefined) => EncryptionParameters | undefined
   readonly inboundTimeoutMs: number
-  readonly ring: KnownRing
+  readonly ring: KnownMemberAddresses
   readonly on: StreamsHandlers
 }
 

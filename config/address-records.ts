@@ -20,17 +20,17 @@ export interface AddressRecord {
 export type AddressRecords = ReadonlyMap<ServiceKey, AddressRecord>
 
 /** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */
-export const formatRecord = (key: ServiceKey, { addresses, releasedAtMs }: AddressRecord): string =>
+export const formatAddressRecord = (key: ServiceKey, { addresses, releasedAtMs }: AddressRecord): string =>
   `${key} ${addresses.join(",")}${releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`}\n`
 
 /** Formats records, one per line, sorted by Service. */
-export const formatRecords = (records: AddressRecords): string =>
-  Array.from(records, ([key, record]) => formatRecord(key, record))
+export const formatAddressRecords = (records: AddressRecords): string =>
+  Array.from(records, ([key, record]) => formatAddressRecord(key, record))
     .sort()
     .join("")
 
-/** Parses the output of `formatRecords`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
-export function parseRecords(text: string): { records: AddressRecords; invalidLines: readonly number[] } {
+/** Parses the output of `formatAddressRecords`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
+export function parseAddressRecords(text: string): { records: AddressRecords; invalidLines: readonly number[] } {
   const records = new Map<ServiceKey, AddressRecord>()
   const invalidLines: number[] = []
   for (const [index, line] of text.split("\n").entries()) {

@@ -1,8 +1,14 @@
 import type { LabelSelector, NodeFacts } from "./facts.ts"
 import type { AddError } from "./validation-error.ts"
-import { quote, formatSelector } from "./go-text.ts"
+import { quoteGoString, formatSelector } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
-import { canonicalizeSelector, findDuplicate, matchesAny, findDuplicateSelector, validateSelector } from "./selector.ts"
+import {
+  canonicalizeSelector,
+  findDuplicate,
+  matchesAnySelector,
+  findDuplicateSelector,
+  validateSelector,
+} from "./selector.ts"
 
 /** The selectors that L2Advertisement and BGPAdvertisement share. */
 export interface AdvertisementSelectors {
@@ -15,7 +21,7 @@ export interface AdvertisementSelectors {
 /** Adds MetalLB's error for the first duplicate in `texts`. `label` names the list in the message. */
 export function checkDuplicates(field: string, label: string, texts: readonly string[], addError: AddError): void {
   const repeat = findDuplicate(texts)
-  if (repeat !== undefined) addError(field, `duplicate definition of ${label} ${quote(repeat)}`)
+  if (repeat !== undefined) addError(field, `duplicate definition of ${label} ${quoteGoString(repeat)}`)
 }
 
 /** Adds an error for each of the three selector lists that contains a duplicate. */
@@ -38,7 +44,7 @@ export function selectNodes(
     const error = badSelector(selector)
     if (error !== undefined) addError("nodeSelectors", `${error}\nfailed to parse node selector for ${name}`)
   }
-  const chosen = selectors.length === 0 ? nodes : nodes.filter(({ labels }) => matchesAny(selectors, labels))
+  const chosen = selectors.length === 0 ? nodes : nodes.filter(({ labels }) => matchesAnySelector(selectors, labels))
   return new Set(chosen.map((node) => node.name))
 }
 
@@ -74,7 +80,7 @@ export function selectPools(
     if (error !== undefined) addError("ipAddressPoolSelectors", error)
   }
   const named = ipAddressPools.flatMap((name) => pools.get(name) ?? [])
-  const labelled = [...pools.values()].filter(({ labels }) => matchesAny(ipAddressPoolSelectors, labels))
+  const labelled = [...pools.values()].filter(({ labels }) => matchesAnySelector(ipAddressPoolSelectors, labels))
   return [...new Set([...named, ...labelled])]
 }
 

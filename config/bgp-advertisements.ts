@@ -17,7 +17,7 @@ import {
 import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPAdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
-import { quote } from "./go-text.ts"
+import { quoteGoString } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
 
@@ -73,7 +73,7 @@ function readOne(
     const community = resolveCommunity(text, aliases)
     if (community.ok) resolved.set(community.value.text, community.value)
     else {
-      const error = `${community.error}\ninvalid community ${quote(text)} in BGP advertisement`
+      const error = `${community.error}\ninvalid community ${quoteGoString(text)} in BGP advertisement`
       addError("communities", error, mayBeAlias(text) ? "transient" : undefined)
     }
   }

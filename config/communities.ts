@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "../common/result.ts"
 import type { CommunitySpec, ResourceFacts } from "./facts.ts"
 import { collectErrors, type ValidationError } from "./validation-error.ts"
-import { quote } from "./go-text.ts"
+import { quoteGoString } from "./go-text.ts"
 
 /** A BGP community, classic (RFC 1997) or large (RFC 8092). `text` is canonical: `65000:1`, `65000:1:2`. */
 export interface Community {
@@ -21,7 +21,7 @@ export function parseCommunity(text: string): Result<Community, string> {
   if (parts.length !== 4) return err(`invalid community format: ${text}`)
   if (parts[0] !== "large")
     return err(
-      `invalid community value: invalid marker for large community, expected community to be of format large:<uint32>:<uint32>:<uint32> but got ${quote(text)} instead`,
+      `invalid community value: invalid marker for large community, expected community to be of format large:<uint32>:<uint32>:<uint32> but got ${quoteGoString(text)} instead`,
     )
   const numbers = sections(parts.slice(1), 32, text)
   if (!numbers.ok) return numbers
@@ -38,9 +38,9 @@ function sections(parts: readonly string[], bits: 16 | 32, text: string): Result
         ? "value out of range"
         : undefined
     if (error !== undefined) {
-      const cause = `strconv.ParseUint: parsing ${quote(part)}: ${error}`
+      const cause = `strconv.ParseUint: parsing ${quoteGoString(part)}: ${error}`
       return err(
-        `invalid community value: invalid section ${quote(part)} of community ${quote(text)}, err: ${quote(cause)}`,
+        `invalid community value: invalid section ${quoteGoString(part)} of community ${quoteGoString(text)}, err: ${quoteGoString(cause)}`,
       )
     }
     numbers.push(Number(part))
@@ -56,7 +56,7 @@ export const compareCommunities = (a: Community, b: Community): number =>
 export type CommunityAliases = ReadonlyMap<string, Community>
 
 /** Returns the valid aliases of all Community objects, and appends to `errors` for the others. */
-export function readAliases(
+export function readCommunityAliases(
   objects: readonly ResourceFacts<CommunitySpec>[],
   errors: ValidationError[],
 ): CommunityAliases {
@@ -66,8 +66,8 @@ export function readAliases(
     const { addError } = collectErrors(errors, "Community", object)
     for (const { name = "", value = "" } of spec.communities ?? []) {
       const community = parseCommunity(value)
-      if (!community.ok) addError("communities", `parsing community ${quote(name)}: ${community.error}`)
-      else if (seen.has(name)) addError("communities", `duplicate definition of community ${quote(name)}`)
+      if (!community.ok) addError("communities", `parsing community ${quoteGoString(name)}: ${community.error}`)
+      else if (seen.has(name)) addError("communities", `duplicate definition of community ${quoteGoString(name)}`)
       else aliases.set(name, community.value)
       seen.add(name)
     }

@@ -3,19 +3,19 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import { readBFDProfiles } from "./bfd-profiles.ts"
 import { readBGPAdvertisements } from "./bgp-advertisements.ts"
-import { readAliases } from "./communities.ts"
+import { readCommunityAliases } from "./communities.ts"
 import type { BFDProfileSpec, ConfigurationFacts, LabelSelector, ResourceFacts } from "./facts.ts"
 import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { readL2Advertisements } from "./l2-advertisements.ts"
 import { toFrrPeer } from "./frr-mode.ts"
 import { type BgpMode, validateForMode } from "./modes.ts"
-import { validateEchoMode, validatePeerReferences, type ReferenceTargets } from "./peer-references.ts"
+import { validateEchoMode, validatePeerReferences, type PeerReferenceTargets } from "./peer-references.ts"
 import { readPeers } from "./peers.ts"
 import { readPools } from "./pools.ts"
 import { validateTypes } from "./resources/check.ts"
 import type { TypedSchema } from "./resources/schema.ts"
 import { specSchemas } from "./resources/specs.ts"
-import { matchesAny, validateSelector } from "./selector.ts"
+import { matchesAnySelector, validateSelector } from "./selector.ts"
 import type { Snapshot } from "./snapshot.ts"
 
 export interface CompileOptions {
@@ -38,14 +38,15 @@ export function compileConfiguration(
 ): Result<Snapshot, readonly ValidationError[]> {
   const errors: ValidationError[] = []
   const labels = facts.nodes.find(({ name }) => name === nodeName)?.labels
-  const here = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(all: readonly ResourceFacts<S>[]) =>
-    nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], labels))
+  const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(
+    all: readonly ResourceFacts<S>[],
+  ) => (nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], labels)))
   const sorted: ConfigurationFacts = {
     ...facts,
     pools: filterWellTyped("IPAddressPool", facts.pools, errors),
     l2Advertisements: filterWellTyped("L2Advertisement", facts.l2Advertisements, errors),
-    bgpAdvertisements: here(filterWellTyped("BGPAdvertisement", facts.bgpAdvertisements, errors)),
-    peers: here(filterWellTyped("BGPPeer", facts.peers, errors)),
+    bgpAdvertisements: selectForNode(filterWellTyped("BGPAdvertisement", facts.bgpAdvertisements, errors)),
+    peers: selectForNode(filterWellTyped("BGPPeer", facts.peers, errors)),
     communities: filterWellTyped("Community", facts.communities, errors),
     bfdProfiles: filterWellTyped("BFDProfile", facts.bfdProfiles ?? [], errors),
   }
@@ -53,7 +54,7 @@ export function compileConfiguration(
   errors.push(...validateForMode(mode, sorted))
   const profiles = readBFDProfiles(sorted.bfdProfiles ?? [], errors)
   const peers = readPeersAndReferences(facts, sorted, profiles, namespace, errors)
-  const aliases = readAliases(sorted.communities, errors)
+  const aliases = readCommunityAliases(sorted.communities, errors)
   const pools = readPools(sorted.pools, facts.namespaces, errors)
   const l2 = readL2Advertisements(sorted.l2Advertisements, pools, facts.nodes, errors)
   errors.push(...findDuplicateAdvertisements(sorted.bgpAdvertisements))
@@ -90,7 +91,7 @@ const appliesToNode = (
 ): boolean =>
   selectors.length === 0 ||
   selectors.some((selector) => validateSelector(selector) !== undefined) ||
-  (labels !== undefined && matchesAny(selectors, labels))
+  (labels !== undefined && matchesAnySelector(selectors, labels))
 
 /** Returns the resources with well-typed specs, sorted by name. Limits are checked later, with MetalLB's texts. */
 function filterWellTyped<Spec>(
@@ -121,7 +122,7 @@ function readPeersAndReferences(
 ) {
   const found: ValidationError[] = []
   const read = readPeers(peers, namespace, found, profiles, passwordSecrets)
-  const at: ReferenceTargets = omitUndefined({
+  const at: PeerReferenceTargets = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),

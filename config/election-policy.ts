@@ -1,6 +1,6 @@
 import { apiGroup } from "../common/api-group.ts"
 import type { AddError } from "./validation-error.ts"
-import { quote } from "./go-text.ts"
+import { quoteGoString } from "./go-text.ts"
 
 /** Annotation of an L2Advertisement with a comma-separated list of policies. */
 export const electionPolicyAnnotation = `${apiGroup}/election-policy`
@@ -25,6 +25,6 @@ export function readElectionPolicy(
   const policies = electionPolicies.filter((policy) => named.includes(policy))
   if (named.every((name) => electionPolicies.some((policy) => policy === name))) return policies
   const rule = `must be ${electionPolicies.join(", ")}, or a comma-separated list of them`
-  addError("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quote(text)}: ${rule}`)
+  addError("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quoteGoString(text)}: ${rule}`)
   return undefined
 }

@@ -5,7 +5,7 @@ import { parseDurationMs } from "../common/duration.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, ResourceFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { matchesAny } from "./selector.ts"
+import { matchesAnySelector } from "./selector.ts"
 import type { PeerForFrr } from "./snapshot.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
@@ -81,7 +81,7 @@ export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Itera
 /** Returns true if a node matches both peers, or if no nodes are known. */
 function shareNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boolean {
   const selects = ({ spec: { nodeSelectors = [] } }: PeerFacts, { labels }: NodeFacts) =>
-    nodeSelectors.length === 0 || matchesAny(nodeSelectors, labels)
+    nodeSelectors.length === 0 || matchesAnySelector(nodeSelectors, labels)
   return nodes.length === 0 || nodes.some((node) => selects(p, node) && selects(q, node))
 }
 

@@ -15,7 +15,7 @@ const named: Readonly<Record<string, string>> = {
 }
 
 /** Formats a string like Go's `%q`: in double quotes, with non-printable characters escaped. */
-export function quote(text: string): string {
+export function quoteGoString(text: string): string {
   let quoted = '"'
   for (const character of text) quoted += named[character] ?? escaped(character)
   return `${quoted}"`
@@ -30,7 +30,7 @@ function escaped(character: string): string {
 }
 
 /** Formats a list like Go's `%q`: `["a" "b"]`. */
-export const quoteList = (texts: readonly string[]): string => `[${texts.map(quote).join(" ")}]`
+export const quoteGoList = (texts: readonly string[]): string => `[${texts.map(quoteGoString).join(" ")}]`
 
 type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
 const plain = (text: string): string => text
@@ -48,6 +48,6 @@ function selectorWith(print: (text: string) => string, selector: LabelSelector):
 /** Formats a label selector like Go's `%v`: `{map[foo:bar] [{key In [a b]}]}`. */
 export const formatSelector = (selector: LabelSelector): string => selectorWith(plain, selector)
 /** Formats a label selector like Go's `%q`: `{map["foo":"bar"] []}`. */
-export const quoteSelector = (selector: LabelSelector): string => selectorWith(quote, selector)
+export const quoteSelector = (selector: LabelSelector): string => selectorWith(quoteGoString, selector)
 /** Formats a match expression like Go's `%q`: `{"key" "In" ["a" "b"]}`. */
-export const quoteExpression = (expression: Expression): string => expressionWith(quote, expression)
+export const quoteExpression = (expression: Expression): string => expressionWith(quoteGoString, expression)

@@ -2,10 +2,10 @@ import { parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec, ConfigurationFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
 import { findDuplicatePeers, validateFrrPeers, type BackendWarning, findUnsupportedSettings } from "./frr-mode.ts"
-import { quote } from "./go-text.ts"
+import { quoteGoString } from "./go-text.ts"
 import { parseCommunity } from "./communities.ts"
 import { parseAddressRange } from "./pools.ts"
-import { matchesAny } from "./selector.ts"
+import { matchesAnySelector } from "./selector.ts"
 
 /**
  * The BGP backends of `METALLB_BGP_TYPE`. `metallb-native` has the restrictions of MetalLB's native mode, for mixed
@@ -18,28 +18,28 @@ export type BgpMode = (typeof bgpModes)[number] | "any"
 /** Returns a backend's errors for an otherwise valid configuration, whose lists are sorted by name. */
 type ModeRule = (facts: ConfigurationFacts) => Iterable<ValidationError>
 
-/** A BGPPeer field that a backend does not support. `phrase` is part of MetalLB's error message. */
+/** A BGPPeer field that a backend does not support. `description` is part of MetalLB's error message. */
 interface RefusedField {
   readonly field: keyof BGPPeerSpec
-  readonly phrase: string
+  readonly description: string
   readonly set?: (spec: BGPPeerSpec) => boolean
 }
 
 const refusedByMetalLB: readonly RefusedField[] = [
-  { field: "bfdProfile", phrase: "bfd-profile set" },
+  { field: "bfdProfile", description: "bfd-profile set" },
   {
     field: "keepaliveTime",
-    phrase: "keepalive-time set",
+    description: "keepalive-time set",
     set: ({ keepaliveTime }) => keepaliveTime !== undefined && parseDurationMs(keepaliveTime) !== 0,
   },
-  { field: "vrf", phrase: "vrf set" },
-  { field: "connectTime", phrase: "connect time set" },
-  { field: "enableGracefulRestart", phrase: "EnableGracefulRestart flag set" },
-  { field: "disableMP", phrase: "disable MP flag set" },
-  { field: "dualStackAddressFamily", phrase: "dualstackaddressfamily flag set" },
-  { field: "dynamicASN", phrase: "dynamicASN set" },
-  { field: "interface", phrase: "interface set" },
-  { field: "localASN", phrase: "localASN set" },
+  { field: "vrf", description: "vrf set" },
+  { field: "connectTime", description: "connect time set" },
+  { field: "enableGracefulRestart", description: "EnableGracefulRestart flag set" },
+  { field: "disableMP", description: "disable MP flag set" },
+  { field: "dualStackAddressFamily", description: "dualstackaddressfamily flag set" },
+  { field: "dynamicASN", description: "dynamicASN set" },
+  { field: "interface", description: "interface set" },
+  { field: "localASN", description: "localASN set" },
 ]
 
 const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
@@ -62,12 +62,12 @@ export const findModeWarnings = (mode: BgpMode, facts: ConfigurationFacts): read
 function refusedFields(fields: readonly RefusedField[]): ModeRule {
   return function* ({ peers }) {
     for (const { name, spec } of peers)
-      for (const { field, phrase, set = () => Boolean(spec[field]) } of fields)
+      for (const { field, description, set = () => Boolean(spec[field]) } of fields)
         if (set(spec))
           yield {
             object: { kind: "BGPPeer", name },
             field,
-            text: `peer ${spec.peerAddress ?? ""} has ${phrase} on native bgp mode`,
+            text: `peer ${spec.peerAddress ?? ""} has ${description} on native bgp mode`,
           }
   }
 }
@@ -82,7 +82,7 @@ function* ipv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<
   const selected = pools.filter(({ name, labels }) =>
     bgpAdvertisements.some(({ spec: { ipAddressPools = [], ipAddressPoolSelectors = [] } }) => {
       if (ipAddressPools.length + ipAddressPoolSelectors.length === 0) return true
-      return ipAddressPools.includes(name) || matchesAny(ipAddressPoolSelectors, labels)
+      return ipAddressPools.includes(name) || matchesAnySelector(ipAddressPoolSelectors, labels)
     }),
   )
   for (const { name, spec } of selected)
@@ -90,7 +90,7 @@ function* ipv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<
       const blocks = parseAddressRange(entry)
       const block = blocks.ok ? blocks.value.find(({ family }) => family === "ipv6") : undefined
       if (block === undefined) continue
-      const text = `pool ${quote(name)} has ipv6 CIDR ${block.text}, native bgp mode does not support ipv6`
+      const text = `pool ${quoteGoString(name)} has ipv6 CIDR ${block.text}, native bgp mode does not support ipv6`
       yield { object: { kind: "IPAddressPool", name }, field: "addresses", text }
     }
 }
@@ -104,12 +104,12 @@ function* largeCommunities({ bgpAdvertisements, communities }: ConfigurationFact
       yield {
         object: { kind: "BGPAdvertisement", name },
         field: "communities",
-        text: `${only}, BGP advertisement ${quote(name)} has non legacy community ${quote(text)}`,
+        text: `${only}, BGP advertisement ${quoteGoString(name)} has non legacy community ${quoteGoString(text)}`,
       }
   for (const { name, spec } of communities)
     for (const { name: alias = "", value = "" } of spec.communities ?? []) {
       if (!large(value)) continue
-      const text = `${only}, BGP community CR ${quote(name)} has non legacy community {${quote(alias)} ${quote(value)}}`
+      const text = `${only}, BGP community CR ${quoteGoString(name)} has non legacy community {${quoteGoString(alias)} ${quoteGoString(value)}}`
       yield { object: { kind: "Community", name }, field: "communities", text }
     }
 }

@@ -5,13 +5,13 @@ import { parsePrefix } from "../protocols/prefix.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPPeerSpec, SecretFacts } from "./facts.ts"
 import type { AddError } from "./validation-error.ts"
-import { quote } from "./go-text.ts"
+import { quoteGoString } from "./go-text.ts"
 import type { Peer, PeerAuthentication, PeerImport, PeerSession } from "./snapshot.ts"
 
 type Annotations = Readonly<Record<string, string>>
 
 /** The settings that come from a BGPPeer's annotations. */
-export type PeerExtras = Pick<Peer, "passwordUnread"> &
+export type PeerAnnotationSettings = Pick<Peer, "passwordUnread"> &
   Pick<PeerSession, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
 
 const field = "metadata.annotations"
@@ -26,7 +26,7 @@ export function readPeerAnnotations(
   spec: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
   addError: AddError,
-): PeerExtras {
+): PeerAnnotationSettings {
   return omitUndefined({
     ttlSecurityHops: readIntegerAnnotation(
       annotations,
@@ -60,7 +60,7 @@ function readListening(
 function readBoolean(annotations: Annotations, name: string, addError: AddError): boolean {
   const text = annotations[name]
   if (text !== undefined && text !== "true" && text !== "false") {
-    addError(field, `invalid ${name} ${quote(text)}: must be "true" or "false"`)
+    addError(field, `invalid ${name} ${quoteGoString(text)}: must be "true" or "false"`)
   }
   return text === "true"
 }
@@ -76,15 +76,15 @@ function readAuthentication(
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
   addError: AddError,
-): Pick<PeerExtras, "authentication" | "passwordUnread"> {
+): Pick<PeerAnnotationSettings, "authentication" | "passwordUnread"> {
   const secret = annotations[`${apiGroup}/tcp-ao-secret`]
   const range = { from: 0, to: 255 }
   const sendId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-key-id`, range, addError)
   const receiveId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-receive-key-id`, range, addError)
   const algorithm = oneOf(algorithms, annotations, `${apiGroup}/tcp-ao-algorithm`, addError)
   if (secret === undefined) {
-    const stray = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/tcp-ao-`))
-    if (stray !== undefined) addError(field, `${stray} has no effect without ${apiGroup}/tcp-ao-secret`)
+    const unexpected = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/tcp-ao-`))
+    if (unexpected !== undefined) addError(field, `${unexpected} has no effect without ${apiGroup}/tcp-ao-secret`)
     return {}
   }
   if (secret === "") addError(field, `invalid ${apiGroup}/tcp-ao-secret "": must be the name of a Secret`)
@@ -110,7 +110,7 @@ function oneOf<T extends string>(
   const text = annotations[name]
   const found = values.find((value) => value === text)
   if (text !== undefined && found === undefined) {
-    addError(field, `invalid ${name} ${quote(text)}: must be ${values.join(" or ")}`)
+    addError(field, `invalid ${name} ${quoteGoString(text)}: must be ${values.join(" or ")}`)
   }
   return found ?? values[0]
 }
@@ -142,14 +142,14 @@ function readImport(annotations: Annotations, { vrf }: BGPPeerSpec, addError: Ad
   }
   const sources = readSources(annotations[`${apiGroup}/import-sources`], addError)
   if (text === undefined) {
-    const stray = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/import-`))
-    if (stray !== undefined) addError(field, `${stray} has no effect without ${apiGroup}/import-prefixes`)
+    const unexpected = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/import-`))
+    if (unexpected !== undefined) addError(field, `${unexpected} has no effect without ${apiGroup}/import-prefixes`)
     return undefined
   }
   if (vrf) addError(field, `${apiGroup}/import-prefixes and vrf are both set, which is not supported`)
   const prefixes = text.split(/[\s,]+(?![^{]*\})/).filter((part) => part !== "")
   if (prefixes.length === 0 || prefixes.length > maxPrefixes) {
-    addError(field, `invalid ${apiGroup}/import-prefixes ${quote(text)}: must be 1 to ${maxPrefixes} prefixes`)
+    addError(field, `invalid ${apiGroup}/import-prefixes ${quoteGoString(text)}: must be 1 to ${maxPrefixes} prefixes`)
   }
   for (const prefix of prefixes) {
     const parsed = parsePrefixRange(prefix)
@@ -169,13 +169,13 @@ function readSources(text: string | undefined, addError: AddError): readonly str
   if (text === undefined) return undefined
   const parts = text.split(/[\s,]+/).filter((part) => part !== "")
   if (parts.length === 0 || parts.length > maxSources) {
-    addError(field, `invalid ${apiGroup}/import-sources ${quote(text)}: must be 1 to ${maxSources} prefixes`)
+    addError(field, `invalid ${apiGroup}/import-sources ${quoteGoString(text)}: must be 1 to ${maxSources} prefixes`)
   }
   return parts.flatMap((part) => {
     const prefix = parsePrefix(part)
     if (prefix?.text === part) return [part]
-    const meant = prefix === undefined ? "is not a prefix" : `has host bits set (did you mean ${prefix.text}?)`
-    addError(field, `invalid ${apiGroup}/import-sources: "${part}" ${meant}`)
+    const problem = prefix === undefined ? "is not a prefix" : `has host bits set (did you mean ${prefix.text}?)`
+    addError(field, `invalid ${apiGroup}/import-sources: "${part}" ${problem}`)
     return []
   })
 }

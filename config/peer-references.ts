@@ -2,12 +2,12 @@ import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { quote } from "./go-text.ts"
+import { quoteGoString } from "./go-text.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
 /** The objects that a BGPPeer can refer to. */
-export interface ReferenceTargets {
+export interface PeerReferenceTargets {
   readonly namespace: string
   /** If absent, references to Secrets are not checked. */
   readonly secrets?: readonly SecretFacts[]
@@ -16,7 +16,7 @@ export interface ReferenceTargets {
 }
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
-export function validatePeerReferences(peer: PeerFacts, at: ReferenceTargets): ValidationError[] {
+export function validatePeerReferences(peer: PeerFacts, at: PeerReferenceTargets): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
   const secret = validatePasswordSecret(peer, at)
@@ -40,11 +40,11 @@ export function validatePeerReferences(peer: PeerFacts, at: ReferenceTargets): V
 /** Validates the Secret with the TCP-AO key. */
 function validateKeySecret(
   { annotations }: PeerFacts,
-  { namespace, secrets }: ReferenceTargets,
+  { namespace, secrets }: PeerReferenceTargets,
 ): { readonly text: string; readonly transient?: true } | undefined {
   const wanted = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (wanted === "" || secrets === undefined) return undefined
-  const description = `${apiGroup}/tcp-ao-secret ${quote(namespace)}/${quote(wanted)}`
+  const description = `${apiGroup}/tcp-ao-secret ${quoteGoString(namespace)}/${quoteGoString(wanted)}`
   const secret = secrets.find((one) => one.name === wanted)
   if (secret === undefined) return { text: `${description}: there is no such Secret`, transient: true }
   if (secret.type !== "kubernetes.io/basic-auth")
@@ -56,15 +56,18 @@ function validateKeySecret(
 
 function validatePasswordSecret(
   { name, spec }: PeerFacts,
-  { namespace, secrets }: ReferenceTargets,
+  { namespace, secrets }: PeerReferenceTargets,
 ): { readonly text: string; readonly transient?: true } | undefined {
   const wanted = spec.passwordSecret?.name ?? ""
   // Setting both `password` and `passwordSecret` is reported elsewhere.
   if (wanted === "" || secrets === undefined || spec.password) return undefined
   const secret = secrets.find((one) => one.name === wanted)
   if (secret === undefined)
-    return { text: `secret ref not found for peer config ${quote(namespace)}/${quote(name)}`, transient: true }
-  const location = `${quote(namespace)}/${quote(wanted)}`
+    return {
+      text: `secret ref not found for peer config ${quoteGoString(namespace)}/${quoteGoString(name)}`,
+      transient: true,
+    }
+  const location = `${quoteGoString(namespace)}/${quoteGoString(wanted)}`
   if (secret.type !== "kubernetes.io/basic-auth")
     return { text: `secret type mismatch on ${location}, type "kubernetes.io/basic-auth" is expected ` }
   if (secret.password === undefined) return { text: `password not specified in the secret ${location}` }

@@ -1,7 +1,7 @@
 import { formatDuration, parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec } from "./facts.ts"
 import type { AddError } from "./validation-error.ts"
-import { quote } from "./go-text.ts"
+import { quoteGoString } from "./go-text.ts"
 
 export interface PeerTimers {
   readonly holdSeconds: number
@@ -15,11 +15,11 @@ const maxHoldSeconds = 65_535
  * Reads the timers. The hold time is 0 or at least 3 s (RFC 4271 §4.2), and 90 s by default (§10). The keepalive time
  * is truncated to seconds, and omitted if it is below 1 s (§4.4).
  */
-export function readTimers({ holdTime, keepaliveTime }: BGPPeerSpec, addError: AddError): PeerTimers {
+export function readPeerTimers({ holdTime, keepaliveTime }: BGPPeerSpec, addError: AddError): PeerTimers {
   const read = (field: string, text: string | undefined): number | undefined => {
     if (text === undefined) return undefined
     const ms = parseDurationMs(text)
-    if (ms === undefined) addError(field, `time: invalid duration ${quote(text)}`)
+    if (ms === undefined) addError(field, `time: invalid duration ${quoteGoString(text)}`)
     return ms
   }
   let holdMs = read("holdTime", holdTime)
@@ -29,11 +29,11 @@ export function readTimers({ holdTime, keepaliveTime }: BGPPeerSpec, addError: A
   const keepaliveMs = configuredKeepaliveMs ?? holdMs / 3
   const holdSeconds = Math.min(Math.trunc(holdMs / 1000), maxHoldSeconds)
   if (holdSeconds !== 0 && holdSeconds < 3)
-    addError("holdTime", `invalid hold time ${quote(formatDuration(holdSeconds * 1000))}: must be 0 or >=3s`)
+    addError("holdTime", `invalid hold time ${quoteGoString(formatDuration(holdSeconds * 1000))}: must be 0 or >=3s`)
   if (keepaliveMs > holdMs)
     addError(
       "keepaliveTime",
-      `invalid keepaliveTime ${quote(formatDuration(keepaliveMs))}, must be lower than holdTime ${quote(formatDuration(holdMs))}`,
+      `invalid keepaliveTime ${quoteGoString(formatDuration(keepaliveMs))}, must be lower than holdTime ${quoteGoString(formatDuration(holdMs))}`,
     )
   const keepaliveSeconds = configuredKeepaliveMs === undefined ? 0 : Math.trunc(configuredKeepaliveMs / 1000)
   return keepaliveSeconds < 1 ? { holdSeconds } : { holdSeconds, keepaliveSeconds }
@@ -43,7 +43,7 @@ export function readTimers({ holdTime, keepaliveTime }: BGPPeerSpec, addError: A
 export function readConnectSeconds({ connectTime }: BGPPeerSpec, addError: AddError): number | undefined {
   if (connectTime === undefined || connectTime === "") return undefined
   const ms = parseDurationMs(connectTime)
-  if (ms === undefined) addError("connectTime", `time: invalid duration ${quote(connectTime)}`)
+  if (ms === undefined) addError("connectTime", `time: invalid duration ${quoteGoString(connectTime)}`)
   else if (ms < 1000 || ms >= 65_536_000) addError("connectTime", "connect time should be between 1 seconds to 65535")
   else if (ms % 1000 !== 0) addError("connectTime", "connect time should contain a whole number of seconds")
   else return ms / 1000

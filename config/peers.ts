@@ -2,9 +2,9 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
-import { quote, formatSelector } from "./go-text.ts"
+import { quoteGoString, formatSelector } from "./go-text.ts"
 import { readPeerAnnotations } from "./peer-annotations.ts"
-import { readConnectSeconds, readTimers } from "./peer-timers.ts"
+import { readConnectSeconds, readPeerTimers } from "./peer-timers.ts"
 import type { SecretText } from "./secret-text.ts"
 import { findDuplicateSelector, validateSelector } from "./selector.ts"
 import type { Peer, PeerSession } from "./snapshot.ts"
@@ -49,11 +49,11 @@ function readPeer(
     addError("ebgpMultiHop", "invalid ebgp-multihop parameter set for an ibgp peer")
   if (peerAddress === "" && device === "") addError("peerAddress", "peer has no Address or Interface specified")
   if (peerAddress !== "" && device !== "") addError("interface", "peer has both Address and Interface specified")
-  const timers = readTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
+  const timers = readPeerTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
   const ip = (field: "peerAddress" | "routerID" | "sourceAddress", label: string): Ip | undefined => {
     const text = spec[field] ?? ""
     const parsed = parseIp(text)
-    if (text !== "" && parsed === undefined) addError(field, `invalid ${label} ${quote(text)}`)
+    if (text !== "" && parsed === undefined) addError(field, `invalid ${label} ${quoteGoString(text)}`)
     return parsed
   }
   const address = ip("peerAddress", "BGPPeer address")
@@ -63,7 +63,7 @@ function readPeer(
   if (spec.password && spec.passwordSecret?.name)
     addError(
       "passwordSecret",
-      `can not have both password and secret ref set in peer config ${quote(namespace)}/${quote(name)}`,
+      `can not have both password and secret ref set in peer config ${quoteGoString(namespace)}/${quoteGoString(name)}`,
     )
 
   const connectSeconds = readConnectSeconds(spec, addError)

@@ -5,8 +5,8 @@ import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { IPAddressPoolSpec, LabelSelector, NamespaceFacts, ResourceFacts } from "./facts.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
-import { quote, formatSelector } from "./go-text.ts"
-import { findDuplicate, matchesAny, findDuplicateSelector, validateSelector } from "./selector.ts"
+import { quoteGoString, formatSelector } from "./go-text.ts"
+import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelector } from "./selector.ts"
 import type { Pool, PoolAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
@@ -31,7 +31,7 @@ export function readPools(
     const draft = readPool(facts, namespaces, (field, text) =>
       addError(field, `parsing address pool ${facts.name}: ${text}`),
     )
-    if (drafts.has(facts.name)) addError("name", `duplicate definition of pool ${quote(facts.name)}`)
+    if (drafts.has(facts.name)) addError("name", `duplicate definition of pool ${quoteGoString(facts.name)}`)
     for (const block of draft.blocks) claim(block, facts.name, taken, addError)
     if (isValid()) drafts.set(facts.name, draft)
   }
@@ -48,7 +48,7 @@ function readPool(
   const entries = spec.addresses.flatMap((text) => {
     const blocks = parseAddressRange(text)
     if (blocks.ok) return [{ text, blocks: blocks.value }]
-    addError("addresses", `invalid CIDR ${quote(text)} in pool ${quote(name)}: ${blocks.error}`)
+    addError("addresses", `invalid CIDR ${quoteGoString(text)} in pool ${quoteGoString(name)}: ${blocks.error}`)
     return []
   })
   return omitUndefined({
@@ -76,7 +76,7 @@ function readExcluded(list: string, addError: AddError): readonly Prefix[] | und
     if (blocks.ok) return blocks.value
     addError(
       "metadata.annotations",
-      `invalid ${excludeAnnotation} entry ${quote(text)}: must be an address, a range or a CIDR`,
+      `invalid ${excludeAnnotation} entry ${quoteGoString(text)}: must be an address, a range or a CIDR`,
     )
     return []
   })
@@ -92,7 +92,7 @@ export const hasProbeAnnotation = ({ annotations }: PoolFacts): boolean =>
 function readProbeSetting(text: string | undefined, addError: AddError): true | undefined {
   if (text === "true" || text === "") return true
   if (text !== undefined && text !== "false")
-    addError("metadata.annotations", `invalid ${probeAnnotation} ${quote(text)}: must be true or false`)
+    addError("metadata.annotations", `invalid ${probeAnnotation} ${quoteGoString(text)}: must be true or false`)
   return undefined
 }
 
@@ -101,18 +101,18 @@ export function parseAddressRange(text: string): Result<readonly Prefix[], strin
   const dash = text.indexOf("-")
   if (dash < 0) {
     const prefix = parsePrefix(text)
-    return prefix ? ok([prefix]) : err(`invalid CIDR ${quote(text)}`)
+    return prefix ? ok([prefix]) : err(`invalid CIDR ${quoteGoString(text)}`)
   }
-  const error = (problem: string) => err(`invalid IP range ${quote(text)}: ${problem}`)
+  const error = (problem: string) => err(`invalid IP range ${quoteGoString(text)}: ${problem}`)
   const [from, to] = [text.slice(0, dash), text.slice(dash + 1)]
   const start = parseIp(from.trim())
-  if (start === undefined) return error(`invalid start IP ${quote(from)}`)
+  if (start === undefined) return error(`invalid start IP ${quoteGoString(from)}`)
   const end = parseIp(to.trim())
-  if (end === undefined) return error(`invalid end IP ${quote(to)}`)
+  if (end === undefined) return error(`invalid end IP ${quoteGoString(to)}`)
   if (start.includes(":") !== end.includes(":"))
-    return error(`start IP ${quote(start)} and end IP ${quote(end)} are of different families`)
+    return error(`start IP ${quoteGoString(start)} and end IP ${quoteGoString(end)} are of different families`)
   const blocks = rangeToPrefixes(start, end)
-  return blocks ? ok(blocks) : error(`start IP ${quote(start)} is after the end IP ${quote(end)}`)
+  return blocks ? ok(blocks) : error(`start IP ${quoteGoString(start)} is after the end IP ${quoteGoString(end)}`)
 }
 
 function readAllocation(
@@ -139,7 +139,9 @@ function readAllocation(
   }
   check("namespaceSelectors", "namespace", namespaceSelectors)
   check("serviceSelectors", "service", serviceSelectors)
-  const selected = namespaces.filter(({ labels }) => matchesAny(namespaceSelectors, labels)).map(({ name }) => name)
+  const selected = namespaces
+    .filter(({ labels }) => matchesAnySelector(namespaceSelectors, labels))
+    .map(({ name }) => name)
   // An empty `serviceAllocation` matches every Service, and takes precedence over pools without one.
   const everything = named.length + namespaceSelectors.length + serviceSelectors.length === 0
   return {
@@ -163,7 +165,7 @@ function claim(block: Prefix, pool: string, taken: ClaimedBlock[], addError: Add
   if (other !== undefined)
     addError(
       "addresses",
-      `CIDR ${quote(block.text)} in pool ${quote(pool)} overlaps with already defined CIDR ${quote(other.block.text)}`,
+      `CIDR ${quoteGoString(block.text)} in pool ${quoteGoString(pool)} overlaps with already defined CIDR ${quoteGoString(other.block.text)}`,
       other.pool === pool ? undefined : { other: other.pool },
     )
   taken.push({ pool, block, first, last })

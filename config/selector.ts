@@ -1,5 +1,5 @@
 import type { LabelSelector } from "./facts.ts"
-import { quoteExpression, quote, quoteSelector } from "./go-text.ts"
+import { quoteExpression, quoteGoString, quoteSelector } from "./go-text.ts"
 import { validateLabelKey, validateLabelValue } from "./label-syntax.ts"
 
 /**
@@ -17,7 +17,7 @@ export function matchesSelector(selector: LabelSelector, labels: Labels): boolea
 }
 
 /** Returns true if any selector matches. An empty list matches nothing. */
-export const matchesAny = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
+export const matchesAnySelector = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
   selectors.some((selector) => matchesSelector(selector, labels))
 
 function matchesExpression({ key, operator, values = [] }: Expression, labels: Labels): boolean {
@@ -57,7 +57,7 @@ export function validateSelector(selector: LabelSelector): string | undefined {
   }
   for (const { key, operator, values } of selector.matchExpressions ?? []) {
     if (!["In", "NotIn", "Exists", "DoesNotExist"].includes(operator))
-      return `${quote(operator)} is not a valid label selector operator`
+      return `${quoteGoString(operator)} is not a valid label selector operator`
     const error = validateRequirement(key, operator, values ?? [])
     if (error !== undefined) return error
   }
@@ -67,7 +67,7 @@ export function validateSelector(selector: LabelSelector): string | undefined {
 function validateRequirement(key: string, operator: string, values: readonly string[]): string | undefined {
   const errors: string[] = []
   const inKey = validateLabelKey(key)
-  if (inKey !== undefined) errors.push(`key: Invalid value: ${quote(key)}: ${inKey}`)
+  if (inKey !== undefined) errors.push(`key: Invalid value: ${quoteGoString(key)}: ${inKey}`)
   const list = JSON.stringify(values)
   if ((operator === "In" || operator === "NotIn") && values.length === 0)
     errors.push(`values: Invalid value: ${list}: for 'in', 'notin' operators, values set can't be empty`)
@@ -75,7 +75,8 @@ function validateRequirement(key: string, operator: string, values: readonly str
     errors.push(`values: Invalid value: ${list}: values set must be empty for exists and does not exist`)
   for (const [index, value] of values.entries()) {
     const inValue = validateLabelValue(value)
-    if (inValue !== undefined) errors.push(`values[${index}][${key}]: Invalid value: ${quote(value)}: ${inValue}`)
+    if (inValue !== undefined)
+      errors.push(`values[${index}][${key}]: Invalid value: ${quoteGoString(value)}: ${inValue}`)
   }
   return errors.length > 1 ? `[${errors.join(", ")}]` : errors[0]
 }
@@ -87,7 +88,8 @@ export function findDuplicateSelector(selectors: readonly LabelSelector[], field
     const expressions = selector.matchExpressions ?? []
     for (const { values = [] } of expressions) {
       const value = findDuplicate(values)
-      if (value !== undefined) return `duplicate definition of match expression value in label selector ${quote(value)}`
+      if (value !== undefined)
+        return `duplicate definition of match expression value in label selector ${quoteGoString(value)}`
     }
     const expression = findDuplicate(expressions.map(quoteExpression))
     if (expression !== undefined) return `duplicate definition of match expressions ${expression}`
@@ -128,5 +130,7 @@ export function canonicalizeSelector(selector: LabelSelector): string {
 const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : a > b ? 1 : 0)
 
 /** Returns true if any selector matches, or if the list is empty. */
-export const selectsAny = (selectors: readonly LabelSelector[], labels: Readonly<Record<string, string>>): boolean =>
-  selectors.length === 0 || matchesAny(selectors, labels)
+export const isEmptyOrMatchesAny = (
+  selectors: readonly LabelSelector[],
+  labels: Readonly<Record<string, string>>,
+): boolean => selectors.length === 0 || matchesAnySelector(selectors, labels)

@@ -8,7 +8,7 @@ import { type ControllerCommand, controllerActor } from "../actors/controller.ts
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { createAccessCheck } from "../kubernetes/client/access.ts"
-import { ChartResources } from "../kubernetes/client/chart-resources.ts"
+import { ChartResourceWatcher } from "../kubernetes/client/chart-resources.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../kubernetes/client/load.ts"
@@ -117,7 +117,7 @@ export async function runController(context: DaemonContext): Promise<number> {
   const chartResources =
     secretName === ""
       ? undefined
-      : new ChartResources({
+      : new ChartResourceWatcher({
           cluster: cluster.value,
           namespace,
           secretName,

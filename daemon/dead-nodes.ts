@@ -3,7 +3,7 @@ import type { DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
-import type { Exporter } from "./metrics/exporter.ts"
+import type { MetricsExporter } from "./metrics/exporter.ts"
 
 /**
  * Parses the `--dead-node-*` flags.
@@ -21,7 +21,7 @@ export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "f
 }
 
 /** Exports the dead-node metrics, unless `status` is undefined. */
-export function exportDeadNodeMetrics(to: Exporter, status: DeadNodesStatus | undefined): void {
+export function exportDeadNodeMetrics(to: MetricsExporter, status: DeadNodesStatus | undefined): void {
   if (status === undefined) return
   const dead = status.nodes.filter(({ dead }) => dead).length
   to.gauge("troupe_dead_nodes", "Nodes currently declared dead, based on reports from other speakers", [], [[[], dead]])

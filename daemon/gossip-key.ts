@@ -20,14 +20,14 @@ export function ensureGossipKey(
   let lastLoggedError = ""
 
   async function ensure(): Promise<void> {
-    const made = await ensureMemberlistSecret(cluster, { namespace, name, deployment })
+    const result = await ensureMemberlistSecret(cluster, { namespace, name, deployment })
     if (stopped) return
-    if (!made.ok) {
-      if (made.error !== lastLoggedError)
-        log.error("failed to create memberlist secret", { op: "CreateMlSecret", error: made.error })
-      lastLoggedError = made.error
+    if (!result.ok) {
+      if (result.error !== lastLoggedError)
+        log.error("failed to create memberlist secret", { op: "CreateMlSecret", error: result.error })
+      lastLoggedError = result.error
       retry = setTimeout(() => void ensure(), retryMs)
-    } else if (made.value === "created") log.info("secret successfully created", { op: "CreateMlSecret", name })
+    } else if (result.value === "created") log.info("secret successfully created", { op: "CreateMlSecret", name })
     else log.debug("secret already exists, nothing to do", { op: "CreateMlSecret", name })
   }
 

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import type { Keyring } from "../cluster/messages.ts"
 import type { Cluster } from "../kubernetes/client/cluster.ts"
 import { secretCollection } from "../kubernetes/client/collections.ts"
-import { startFeed } from "../kubernetes/client/feed.ts"
+import { startInformer } from "../kubernetes/client/informer.ts"
 import { systemClock as time } from "../kubernetes/client/time.ts"
 import { getObjectAt, asString } from "../kubernetes/client/json.ts"
 import { err, ok, type Result } from "../common/result.ts"
@@ -82,20 +82,20 @@ export function loadGossipSecret(
       onChange(keyring)
     })
     const collection = { ...secretCollection(namespace), fieldSelector: `metadata.name=${name}` }
-    const feed = startFeed({ cluster, collection, keep: keyOf, log, time })
+    const informer = startInformer({ cluster, collection, keep: keyOf, log, time })
     let isSameSecret = false
     function update(): void {
-      const [watched] = feed.values.values()
+      const [watched] = informer.values.values()
       isSameSecret ||= watched !== undefined && rotation.isTarget(watched)
       const key = isSameSecret ? ok(watched) : readMounted(file)
       if (key.ok && key.value !== undefined) rotation.rotateTo(key.value)
     }
-    feed.listen({ changed: update })
+    informer.listen({ changed: update })
     const poll = setInterval(update, filePollMs)
     ending.signal.addEventListener("abort", () => {
       clearInterval(poll)
       rotation.stop()
-      void feed.stop()
+      void informer.stop()
     })
   }
 

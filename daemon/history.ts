@@ -9,7 +9,7 @@ import type { ActorRef } from "../supervision/reference.ts"
 import type { System } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
-import type { Exporter } from "./metrics/exporter.ts"
+import type { MetricsExporter } from "./metrics/exporter.ts"
 import { HistoryFileWriter } from "./history-files.ts"
 import { type HandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
 import { exportHistoryMetrics } from "./metrics/components.ts"
@@ -24,7 +24,7 @@ export interface DaemonHistory {
   /** The history actor. Absent if the history is disabled. */
   readonly ref?: ActorRef<HistoryCommand>
   readonly handler: HttpHandler
-  readonly metrics: (to: Exporter) => Promise<void>
+  readonly metrics: (to: MetricsExporter) => Promise<void>
   readonly crashed: (actor: string, reasons: string) => void
   /** Records the shutdown. Call it just before the actors stop. */
   readonly stopping: () => Promise<void>

@@ -26,8 +26,8 @@ export function createJsonLog(level: LogLevel, fd = 1): Log {
       const head = { level: at, ts: new Date().toISOString(), caller: findLogCaller() }
       write(fd, escapeControlCharacters(`${jsonText({ ...head, ...fields, msg: message })}\n`))
     }
-  const debugs = levels.debug >= levels[level]
-  return { debugs, debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") }
+  const isDebugEnabled = levels.debug >= levels[level]
+  return { isDebugEnabled, debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") }
 }
 
 /** Truncates long strings and lists, recursively. */

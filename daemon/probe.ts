@@ -1,7 +1,7 @@
 import type { ProbeReply } from "../actors/probe/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ProbeTargets, ProbeName } from "../diagnosis/observations.ts"
-import type { Exporter } from "./metrics/exporter.ts"
+import type { MetricsExporter } from "./metrics/exporter.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 import { exportProbeMetrics } from "./metrics/components.ts"
 
@@ -77,7 +77,7 @@ export class ProbeEndpoint {
     return jsonResponse(probed.observations)
   }
 
-  metrics(to: Exporter): void {
+  metrics(to: MetricsExporter): void {
     exportProbeMetrics(
       to,
       [...this.#counts].map(([outcome, count]) => [[outcome], count]),

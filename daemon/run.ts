@@ -6,7 +6,7 @@ import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import { createActorsHandler, createKillHandler } from "./http/debug.ts"
 import { createHealthHandler } from "./http/health.ts"
-import { createMetricsHandler, openMetrics } from "./http/metrics-port.ts"
+import { createMetricsHandler, openMetricsPort } from "./http/metrics-port.ts"
 import { parseProfilingAddress, startProfiling } from "./http/profiling.ts"
 import { type HttpHandler, serveHttp } from "./http/serve.ts"
 import type { ShutdownCause } from "./signals.ts"
@@ -62,7 +62,7 @@ function openPorts({ context, system, ...running }: RunOptions): void {
     const certDirectory = flags.text("metrics-cert-dir")
     const { access } = running
     const options = { host: "0.0.0.0", port, certDirectory, settings: tls, access, metrics, log }
-    const open = () => void ports.keepOpen("metrics", () => openMetrics(options))
+    const open = () => void ports.keepOpen("metrics", () => openMetricsPort(options))
     // A self-signed certificate needs a child process and an RSA key. Under a CPU limit, defer it so that announcements start
     // first.
     if (certDirectory === "" && hasCpuLimit()) whenStarted(open)

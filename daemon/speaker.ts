@@ -347,7 +347,7 @@ function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): 
     bindAddress,
     bindPort: port === "" ? 7946 : Number(port),
     profile: readMemberlistSettings() ?? (flags.boolean("ml-wan-config") ? "wan" : "lan"),
-    silentUntilPeers: true,
+    isSilentUntilPeers: true,
     nodeMeta: {
       version: nodeMetaVersion,
       macs: [],

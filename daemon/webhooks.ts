@@ -7,10 +7,10 @@ import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
 import type { DaemonContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
-import type { Exporter } from "./metrics/exporter.ts"
+import type { MetricsExporter } from "./metrics/exporter.ts"
 import type { HttpPort } from "./http/ports.ts"
 import { type RequestHead, serveHttp } from "./http/serve.ts"
-import { type MeasuredWebhooks, instrumentWebhooks } from "./metrics/webhook.ts"
+import { type InstrumentedWebhooks, instrumentWebhooks } from "./metrics/webhook.ts"
 import { type WorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { exportWebhookOutcomeMetrics } from "./metrics/components.ts"
 
@@ -29,7 +29,7 @@ export function readWebhookMode(flags: FlagValues): WebhookMode {
 }
 
 export interface WebhookServer {
-  readonly metrics: (to: Exporter) => void
+  readonly metrics: (to: MetricsExporter) => void
   /** Returns the metrics of the certificate rotator. */
   readonly work: () => readonly WorkQueueMetrics[]
   readonly stop: () => Promise<void>
@@ -99,7 +99,7 @@ function startRotation(cluster: Cluster, flags: FlagValues, namespace: string, u
 /** Returns a function that opens the port with the first certificate, and installs later ones. */
 function webhookPort(
   { flags, tls: settings, ports, log }: Pick<DaemonContext, "flags" | "tls" | "ports" | "log">,
-  { handler, refuse }: MeasuredWebhooks,
+  { handler, refuse }: InstrumentedWebhooks,
 ): (pair: KeyPair) => void {
   const bodies = { limitBytes: bodyLimitBytes, budgetBytes: bodyBudgetBytes, refuse }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), bodies }

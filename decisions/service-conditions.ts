@@ -57,16 +57,16 @@ export function decideCondition(
   present: ServiceCondition | undefined,
   all: readonly ConditionClaim[],
 ): ServiceCondition | undefined {
-  const isSaid = present?.status === status
+  const isCurrent = present?.status === status
   const byReason = Map.groupBy(all, ({ reason }) => reason)
   const enough = all.filter(
     ({ reason, nodes = 1 }) => reasons.includes(reason) && (byReason.get(reason)?.length ?? 0) >= nodes,
   )
   const explaining = all.filter(({ reason }) => better.includes(reason))
   const claims = enough.length > 0 && explaining.length > 0 ? explaining : enough
-  if (claims.length === 0) return isSaid ? over : undefined
+  if (claims.length === 0) return isCurrent ? over : undefined
   // Speakers word the same finding differently. Keep the current message while one of them still reports it.
-  if (isSaid && claims.some(({ message }) => message === present.message)) return undefined
+  if (isCurrent && claims.some(({ message }) => message === present.message)) return undefined
   const claim = claims.find(({ fresh }) => fresh)
   return claim && { status, reason: claim.reason, message: claim.message }
 }

@@ -13,7 +13,7 @@ import {
 import pkg from "../package.json" with { type: "json" }
 import { placeholderRepository } from "./image/repository.ts"
 import { renderValuesPage } from "./values-page.ts"
-import { listKnownKeys, buildValuesSchema } from "./values-schema.ts"
+import { buildValueKeyTree, buildValuesSchema } from "./values-schema.ts"
 import { renderMetricsPage } from "./metrics-page.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
@@ -31,7 +31,7 @@ export function generateFiles(): ReadonlyMap<string, string> {
   files.set("chart/Chart.yaml", chart())
   const schema = buildValuesSchema(written("chart/values.yaml"))
   files.set("chart/values.schema.json", `${JSON.stringify(schema, null, 2)}\n`)
-  files.set("chart/files/known-keys.json", `${JSON.stringify(listKnownKeys(schema), null, 2)}\n`)
+  files.set("chart/files/known-keys.json", `${JSON.stringify(buildValueKeyTree(schema), null, 2)}\n`)
   files.set("../docs/metrics.md", renderMetricsPage())
   files.set("../docs/values.md", renderValuesPage(written("chart/values.yaml")))
   files.set("chart/templates/roles.yaml", toRolesTemplate(written("rbac.yaml")))

@@ -7,7 +7,7 @@ import {
   exportWebhookOutcomeMetrics,
 } from "../daemon/metrics/components.ts"
 import { exportControllerMetrics, exportLeaderMetrics } from "../daemon/metrics/controller.ts"
-import type { Exporter } from "../daemon/metrics/exporter.ts"
+import type { MetricsExporter } from "../daemon/metrics/exporter.ts"
 import { exportGossipMetrics } from "../daemon/metrics/gossip.ts"
 import { exportClientMetrics, exportCommonMetrics, exportEventMetrics } from "../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../daemon/metrics/speaker.ts"
@@ -23,14 +23,14 @@ const stub = new Proxy(() => {}, {
   },
 }) as never
 
-function exportShared(to: Exporter): void {
+function exportShared(to: MetricsExporter): void {
   exportCommonMetrics(to, stub, { server: "https://kubernetes", counters: () => [] })
   for (const exportTo of [exportClientMetrics, exportEventMetrics, exportHistoryMetrics, exportWorkQueueMetrics])
     exportTo(to, stub)
   new HttpPorts(stub).metrics(to)
 }
 
-function exportController(to: Exporter): void {
+function exportController(to: MetricsExporter): void {
   for (const exportTo of [
     exportControllerMetrics,
     exportLeaderMetrics,
@@ -41,13 +41,13 @@ function exportController(to: Exporter): void {
   instrumentWebhooks(stub, stub).metrics(to)
 }
 
-function exportSpeaker(to: Exporter): void {
+function exportSpeaker(to: MetricsExporter): void {
   for (const exportTo of [exportSpeakerMetrics, exportGossipMetrics, exportProbeMetrics, exportRealtimeMetrics])
     exportTo(to, stub)
 }
 
 /** Returns one Markdown table row for each metric that `exportTo` declares. */
-function collectRows(exportTo: (to: Exporter) => void): Set<string> {
+function collectRows(exportTo: (to: MetricsExporter) => void): Set<string> {
   const rows = new Set<string>()
   const record = (type: string) => (name: string, help: string, labels: readonly string[]) =>
     void rows.add(`| \`${name}\` | ${type} | ${labels.join(", ")} | ${help} |`)

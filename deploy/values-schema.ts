@@ -23,10 +23,10 @@ export function buildValuesSchema(valuesYaml: string): Schema {
 }
 
 /** Returns the keys of a schema as a tree with `true` as leaves. Templates cannot read values.schema.json itself. */
-export function listKnownKeys({ properties }: Schema): unknown {
+export function buildValueKeyTree({ properties }: Schema): unknown {
   if (properties === undefined) return true
   return Object.fromEntries(
-    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, listKnownKeys(inner)]),
+    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, buildValueKeyTree(inner)]),
   )
 }
 

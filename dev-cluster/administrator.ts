@@ -1,5 +1,5 @@
 import { UserError } from "../common/user-error.ts"
-import { run } from "../lab/run.ts"
+import { runProgram } from "../lab/run.ts"
 import { getProgramPath } from "./programs/build.ts"
 
 interface CommandOptions {
@@ -21,7 +21,11 @@ export interface AdminClient {
 /** Returns the Pods and their last log lines, which explain a timeout of Helm. */
 async function describePods(kubeconfig: string, namespace: string): Promise<string> {
   const kubectl = async (...args: readonly string[]) =>
-    (await run("kubectl", [`--kubeconfig=${kubeconfig}`, "--namespace", namespace, ...args], { timeoutMs: 20_000 })).out
+    (
+      await runProgram("kubectl", [`--kubeconfig=${kubeconfig}`, "--namespace", namespace, ...args], {
+        timeoutMs: 20_000,
+      })
+    ).out
   const last = [
     "--all-containers",
     "--prefix",
@@ -35,7 +39,7 @@ async function describePods(kubeconfig: string, namespace: string): Promise<stri
 /** Creates an `AdminClient` for the kubeconfig at this path. */
 export function createAdminClient(kubeconfig: string): AdminClient {
   const output = async (command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> => {
-    const ran = await run(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...options })
+    const ran = await runProgram(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...options })
     if (ran.code !== 0) throw new UserError(`${command.split("/").at(-1)} ${args.join(" ")}: ${ran.error.trim()}`)
     return ran.out
   }

@@ -4,9 +4,9 @@ import { getKubeconfigPath } from "../lab/layout.ts"
 import { readNodeMacs } from "../lab/network.ts"
 import { type ProcessTable, type Program, createProcessTable } from "../lab/processes.ts"
 import { defineRouterProgram } from "../lab/router.ts"
-import { type RunResult, run } from "../lab/run.ts"
+import { type RunResult, runProgram } from "../lab/run.ts"
 import { unlessStopped, until } from "../lab/wait.ts"
-import { getProgramPath, programsBuilt } from "./programs/build.ts"
+import { getProgramPath, areProgramsBuilt } from "./programs/build.ts"
 import { type AdminClient, createAdminClient, succeeds } from "./administrator.ts"
 import { proxyBinding, startControlPlane } from "./control-plane.ts"
 import { startNamespaceProxy } from "./proxy.ts"
@@ -14,7 +14,7 @@ import { writeImages } from "./images.ts"
 import { type ClusterLayout, createClusterLayout, type NodeHost } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
 import { findInitProcess, defineNodeProgram, removeCgroups } from "./node.ts"
-import { resetNetworkState, routeApi } from "./stacked.ts"
+import { resetNetworkState, routeApiTraffic } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
 export interface DevCluster extends AdminClient {
@@ -56,7 +56,7 @@ export interface DevClusterOptions {
 export async function startCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
   const unless = <T>(work: Promise<T>): Promise<T> => unlessStopped(options.stopped, work)
-  if (!programsBuilt()) onProgress("building Kubernetes; this takes about ten minutes, once on this machine …")
+  if (!areProgramsBuilt()) onProgress("building Kubernetes; this takes about ten minutes, once on this machine …")
   const programs = path.dirname(await unless(getProgramPath("kubelet")))
   const layout = createClusterLayout(name, nodes)
   await lockLab(layout)
@@ -122,22 +122,25 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
       async inNode(host, command, args) {
         const first = findInitProcess(processes.pid(host))
         if (first === undefined) return { code: 127, out: "", error: `${host} is not running` }
-        return run("nsenter", ["--target", String(first), "--all", "--", command, ...args], { timeoutMs: 60_000 })
+        return runProgram("nsenter", ["--target", String(first), "--all", "--", command, ...args], {
+          timeoutMs: 60_000,
+        })
       },
       controlPlaneOn: (host) => controlPlane.programsOn(host),
       async powerOff(host) {
-        await run("ip", ["-n", layout.switch.namespace, "link", "set", host, "down"])
+        await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "down"])
         const names = [host, ...controlPlane.programsOn(host).map(({ name }) => name)]
         await Promise.all(names.map((name) => processes.kill(name)))
         const survivor = layout.nodes.find(({ name }) => processes.isRunning(`${name}-kube-apiserver`))
         if (survivor === undefined) return
-        for (const client of [layout.controlPlane, ...layout.nodes.slice(3)]) await routeApi(layout, client, survivor)
+        for (const client of [layout.controlPlane, ...layout.nodes.slice(3)])
+          await routeApiTraffic(layout, client, survivor)
       },
       async powerOn(host) {
         const bootedMs = Date.now()
         const hosts = layout.nodes.filter(({ name }) => name === host)
         if (stacked) await Promise.all(hosts.map(resetNetworkState))
-        await run("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
+        await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
         for (const one of controlPlane.programsOn(host)) processes.start(one)
         hosts.forEach(boot)
         // A silent node stays Ready for 40 s. The request fails while etcd has no quorum.

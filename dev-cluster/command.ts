@@ -37,9 +37,9 @@ async function clusterCommand({ name, nodes, stacked = false, script, troupe }: 
 
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
-  const began = performance.now()
+  const startMs = performance.now()
   const report = (line: string) =>
-    console.log(`${((performance.now() - began) / 1000).toFixed(2).padStart(7)} s  ${line}`)
+    console.log(`${((performance.now() - startMs) / 1000).toFixed(2).padStart(7)} s  ${line}`)
   try {
     const cluster = await startCluster({
       name,

@@ -6,7 +6,7 @@ import { adminUser, buildServerArguments, writeCredentials, writeKubeconfig } fr
 import { getProgramPath } from "./programs/build.ts"
 import type { ClusterLayout, NodeHost } from "./layout.ts"
 import { withParentDeathSignal } from "./process.ts"
-import { apiPort, buildEtcdArguments, routeApi, writeSharedCertificate } from "./stacked.ts"
+import { apiPort, buildEtcdArguments, routeApiTraffic, writeSharedCertificate } from "./stacked.ts"
 
 const proxyUser = "system:kube-proxy"
 const managerUser = "system:kube-controller-manager"
@@ -54,7 +54,7 @@ export async function startControlPlane(
   if (isStacked) {
     await writeSharedCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
     for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries())
-      await routeApi(cluster, host, hosts[i % hosts.length] ?? host)
+      await routeApiTraffic(cluster, host, hosts[i % hosts.length] ?? host)
   }
 
   const binaries = path.dirname(await getProgramPath("kube-apiserver"))

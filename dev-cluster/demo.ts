@@ -4,7 +4,7 @@ import { type StepRunner, createStepRunner } from "../lab/demo.ts"
 import { curl } from "../lab/client.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
-import { type SteadyClient, startSteadyClient } from "./steady-client.ts"
+import { type PollingClient, startPollingClient } from "./steady-client.ts"
 import { addClusterService, restartSpeakers } from "./troupe.ts"
 
 /**
@@ -52,7 +52,7 @@ export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<str
 }
 
 async function rollingRestart(cluster: DevCluster, step: StepRunner, ips: readonly string[]): Promise<void> {
-  const clients = ips.map((ip) => startSteadyClient(cluster.layout.client.namespace, ip))
+  const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
     await step("requests during a rolling restart of the speakers", async () => {
       await restartSpeakers(cluster)
@@ -63,7 +63,7 @@ async function rollingRestart(cluster: DevCluster, step: StepRunner, ips: readon
   }
 }
 
-function assertNoFailures(client: SteadyClient): string {
+function assertNoFailures(client: PollingClient): string {
   const [first] = client.failed()
   if (first !== undefined) throw new UserError(`${client.summary()}: ${first.error}`)
   if (client.results.length === 0) throw new UserError("the client sent no requests")

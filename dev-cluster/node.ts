@@ -64,10 +64,10 @@ export function findInitProcess(pid: number | undefined): number | undefined {
 
 /** Removes the cgroups of all nodes, also of a cluster that was killed. They must be empty of processes. */
 export function removeCgroups(cluster: ClusterLayout): void {
-  const ours = getCgroupPath(cluster, "node-")
+  const own = getCgroupPath(cluster, "node-")
   const search = (directory: string, inside: boolean): void => {
     for (const entry of fs.readdirSync(directory, { withFileTypes: true })) {
-      if (entry.isDirectory()) search(path.join(directory, entry.name), inside || entry.name.startsWith(ours))
+      if (entry.isDirectory()) search(path.join(directory, entry.name), inside || entry.name.startsWith(own))
     }
     if (inside) fs.rmdirSync(directory)
   }

@@ -53,7 +53,7 @@ const nameOf = (object: JsonObject): string => asString(getObjectAt(object, "met
 const namespaceOf = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["namespace"])
 
 /** Returns true if the rule authorizes the call. */
-export function allows({ accounts, namespace, rule }: GrantedRule, call: ApiCall): boolean {
+export function isCallAllowed({ accounts, namespace, rule }: GrantedRule, call: ApiCall): boolean {
   const names = asStringArray(rule["resourceNames"])
   const has = (field: string, wanted: string) => asStringArray(rule[field]).some((one) => one === "*" || one === wanted)
   return (

@@ -2,7 +2,7 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import type { Host } from "../lab/layout.ts"
-import { run } from "../lab/run.ts"
+import { runProgram } from "../lab/run.ts"
 import type { ClusterLayout } from "./layout.ts"
 
 export const apiPort = 6443
@@ -17,13 +17,13 @@ export const stackedPackages = { conntrack: "conntrack", openssl: "openssl" }
 export async function runShellOnHost({ name, namespace }: Host, script: string): Promise<string> {
   // npm puts another program named nft first on the PATH.
   const args = ["netns", "exec", namespace, "sh", "-c", `PATH=/usr/sbin:$PATH; ${script}`]
-  const { code, out, error } = await run("ip", args, { timeoutMs: 30_000 })
+  const { code, out, error } = await runProgram("ip", args, { timeoutMs: 30_000 })
   if (code !== 0) throw new UserError(`${name}: ${script}: ${error.trim()}`)
   return out
 }
 
 /** Sends the client's new connections to the control-plane address to one API server, as a load balancer would. */
-export async function routeApi({ controlPlane }: ClusterLayout, client: Host, server: Host): Promise<void> {
+export async function routeApiTraffic({ controlPlane }: ClusterLayout, client: Host, server: Host): Promise<void> {
   const rule = `ip daddr ${controlPlane.address} tcp dport ${apiPort} dnat to ${server.address}`
   const table = `table ip balancer { chain out { type nat hook output priority -110; ${rule}; }; }`
   await runShellOnHost(client, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
@@ -60,7 +60,7 @@ export async function writeSharedCertificate(directory: string, hosts: readonly 
   const names = ["DNS:localhost", "IP:10.96.0.1", ...hosts.map(({ address }) => `IP:${address}`)]
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=kube-apiserver"
   const files = ["-keyout", `${directory}/apiserver.key`, "-out", `${directory}/apiserver.crt`]
-  const { code, error } = await run("openssl", [
+  const { code, error } = await runProgram("openssl", [
     ...request.split(" "),
     "-addext",
     `subjectAltName=${names.join(",")}`,

@@ -17,7 +17,7 @@ export interface RequestResult {
   readonly firstError?: string
 }
 
-export interface SteadyClient {
+export interface PollingClient {
   /** All completed requests, in order of completion. */
   readonly results: readonly RequestResult[]
   failed(): readonly RequestResult[]
@@ -37,7 +37,7 @@ const timeoutMs = 2_000
 const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
 
 /** Starts a client in a network namespace that sends ten HTTP requests a second, each on a new connection. */
-export function startSteadyClient(namespace: string, ip: string): SteadyClient {
+export function startPollingClient(namespace: string, ip: string): PollingClient {
   const results: RequestResult[] = []
   const child = forkInNamespace(namespace, fileURLToPath(import.meta.url), [ip])
   child.on("message", ({ ms, ...result }: Omit<RequestResult, "atMs"> & { ms: number }) => {
@@ -71,11 +71,11 @@ async function sendForever(host: string): Promise<never> {
 }
 
 async function sendWithRetry(host: string): Promise<void> {
-  const began = performance.now()
+  const startMs = performance.now()
   const first = await sendRequest(host)
   const { error: firstError = "" } = first
   const last = retriedErrors.includes(firstError) ? { ...(await sendRequest(host)), firstError } : first
-  process.send?.({ ms: performance.now() - began, ...last })
+  process.send?.({ ms: performance.now() - startMs, ...last })
 }
 
 function sendRequest(host: string): Promise<Pick<RequestResult, "answer" | "error" | "sourcePort">> {

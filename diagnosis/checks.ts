@@ -1,13 +1,13 @@
-import type { Finding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
+import type { DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
-import type { ProbeValues, ProbeResult, ProbeName } from "./observations.ts"
+import type { ObservationByProbe, ProbeResult, ProbeName } from "./observations.ts"
 
 /** Returns a node's answer to one probe, or the reason why there is none. */
 export function getProbeResult<Name extends ProbeName>(
   { network }: DiagnosisInput,
   node: string,
   probeName: Name,
-): ProbeResult<ProbeValues[Name]> {
+): ProbeResult<ObservationByProbe[Name]> {
   const missing = (reasons: string) => ({ error: { reason: "failed", reasons } }) as const
   if (network.kind === "skipped") return missing(network.reasons)
   const observed = network.observations.find((one) => one.node === node && one.answers[probeName] !== undefined)
@@ -19,7 +19,7 @@ export function getObservation<Name extends ProbeName>(
   input: DiagnosisInput,
   node: string,
   probeName: Name,
-): ProbeValues[Name] | undefined {
+): ObservationByProbe[Name] | undefined {
   const answer = getProbeResult(input, node, probeName)
   return "observation" in answer ? answer.observation : undefined
 }
@@ -45,7 +45,7 @@ export const unknownCheck = (subject: CheckSubject, message: string): ServiceChe
 })
 
 /** Builds a check that failed, with the finding that explains it. */
-export const failedCheck = (subject: CheckSubject, finding: Finding): ServiceCheck => ({
+export const failedCheck = (subject: CheckSubject, finding: DiagnosisFinding): ServiceCheck => ({
   ...subject,
   result: "failed",
   message: finding.measured,

@@ -59,11 +59,11 @@ export interface CheckSubject {
 /** A check of one part of a Service. */
 export interface ServiceCheck extends Check, CheckSubject {
   /** Set if the check failed. */
-  readonly finding?: Finding
+  readonly finding?: DiagnosisFinding
 }
 
 /** The explanation of a failed check. */
-export interface Finding
+export interface DiagnosisFinding
   extends Pick<Diagnosis, "certainty" | "fix">,
     Partial<Pick<Diagnosis, "evidence" | "candidates" | "commands">> {
   readonly cause: DiagnosisCause

@@ -1,6 +1,6 @@
 import { formatElapsed } from "../common/elapsed.ts"
 import { quoteText } from "../common/plain-text.ts"
-import type { Finding, ServiceCheck } from "./diagnosis.ts"
+import type { DiagnosisFinding, ServiceCheck } from "./diagnosis.ts"
 import type { Disruption, DiagnosisInput } from "./input.ts"
 import { failedCheck } from "./checks.ts"
 import { listServiceAddresses, formatList, pluralize } from "./words.ts"
@@ -46,7 +46,7 @@ function describe({ kind, by, reason, count, agoMs }: Series): string {
 }
 
 /** Finds another controller that keeps writing `status.loadBalancer`. */
-export function findStatusConflict(input: DiagnosisInput): Finding | undefined {
+export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | undefined {
   const { service, pool } = input
   const series = seriesOf(input).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
   const manager =

@@ -13,7 +13,7 @@ export interface DiagnosisInput {
   readonly pods: ReadonlyMap<string, string>
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
-  readonly allocation: Allocation
+  readonly allocation: AllocationState
   readonly announced: ServiceAnnouncers
   /** The pool of the Service's addresses, if any. */
   readonly pool?: Pool
@@ -51,7 +51,7 @@ export interface DiagnosisInput {
 }
 
 /** The controller's decision for a Service, or the reason why it makes none. */
-export type Allocation =
+export type AllocationState =
   /** The decision that the controller would make now. */
   | { readonly kind: "decided"; readonly verdict: AllocationVerdict }
   | { readonly kind: "other-class"; readonly serviceClass: string }

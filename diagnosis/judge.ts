@@ -3,7 +3,7 @@ import { quoteText, toSingleLine } from "../common/plain-text.ts"
 import {
   type Advice,
   type Diagnosis,
-  type Finding,
+  type DiagnosisFinding,
   type ServiceCheck,
   type DiagnosisStep,
   type StepName,
@@ -104,7 +104,7 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolea
   )
 
 /** A cause is certain only if the evidence is complete: a missing result may hide the real one. */
-function causeOf(service: string, finding: Finding, isComplete: boolean) {
+function causeOf(service: string, finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some checks did not complete, so the failure may have another cause."]
   const sanitized = ({ text, run }: Advice): Advice =>

@@ -13,7 +13,7 @@ export interface Observations {
   readonly atMs: number
   readonly durationMs: number
   /** One result for each requested probe. */
-  readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ProbeValues[Name]> }
+  readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ObservationByProbe[Name]> }
 }
 
 /** The nodes that a request is about. The speaker resolves these names itself. */
@@ -34,7 +34,7 @@ export interface ServicePort {
 }
 
 /** The name of a probe that a speaker can run. */
-export type ProbeName = keyof ProbeValues
+export type ProbeName = keyof ObservationByProbe
 
 /** The observation of a probe, or the error that prevented it. */
 export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: ProbeError }
@@ -54,7 +54,7 @@ export interface ProbeError {
 export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbour"
 
 /** The observation of each probe, by its name. */
-export interface ProbeValues {
+export interface ObservationByProbe {
   /** The settings of the interfaces that may carry the Service's traffic. */
   readonly interfaces: InterfacesObservation
   /** The hosts that answer ARP or NDP for the Service's addresses. */

@@ -11,7 +11,7 @@ export interface SessionCause<Known extends DiagnosisCause = DiagnosisCause> {
 }
 
 /** The causes that a session's last error can show, without a test connection. */
-export type ErrorCause = Extract<
+export type SessionErrorCause = Extract<
   DiagnosisCause,
   | "bgp-wrong-as"
   | "bgp-shut-down-by-router"
@@ -51,7 +51,7 @@ const nameOf = (code: number, subcode: number): string => notificationNames[code
  */
 export function classifyNotification({
   lastError = "",
-}: Pick<FailedSession, "lastError">): SessionCause<ErrorCause> | undefined {
+}: Pick<FailedSession, "lastError">): SessionCause<SessionErrorCause> | undefined {
   const hasSubcode = (code: number, ...subcodes: readonly number[]): boolean =>
     subcodes.some((subcode) => lastError.includes(nameOf(code, subcode)))
   const { open, cease, holdTimer } = errorCode
@@ -78,7 +78,7 @@ export function classifyNotification({
 export function classifyLastAttempt({
   port = 179,
   lastError = "",
-}: Pick<FailedSession, "port" | "lastError">): SessionCause<ErrorCause> {
+}: Pick<FailedSession, "port" | "lastError">): SessionCause<SessionErrorCause> {
   if (/refused/i.test(lastError))
     return { cause: "bgp-port-closed", reasons: `because connections to port ${port} are refused` }
   if (/closed the connection|reset/i.test(lastError))

@@ -39,7 +39,7 @@ const bfdPorts = [3784, 3785, 4784]
 export function compileCaptureFilter({ address, gossip }: CaptureFilter): Buffer | undefined {
   const bytes = parseAddressBytes(address)
   if (bytes === undefined) return undefined
-  return link(bytes.length === 4 ? aboutIpv4(bytes, gossip) : aboutIpv6(bytes, gossip))
+  return link(bytes.length === 4 ? ipv4Checks(bytes, gossip) : ipv6Checks(bytes, gossip))
 }
 
 /** Jumps to `accept` if the frame has these bytes at the offset. */
@@ -107,7 +107,7 @@ const byPort = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly Label
   ...bfdPorts.map((port, i) => ifEqual(port, "source", i === bfdPorts.length - 1 ? "refuse" : undefined)),
 ]
 
-const aboutIpv4 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
+const ipv4Checks = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   at("halfWord", 12),
   ifEqual(arp, "sender"),
   ifEqual(ipv4, undefined, "refuse"),
@@ -124,7 +124,7 @@ const aboutIpv4 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly
 ]
 
 /** Builds the IPv6 filter, including Neighbor Discovery (RFC 4861 §4). Extension headers are not supported. */
-const aboutIpv6 = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
+const ipv6Checks = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   at("halfWord", 12),
   ifEqual(ipv6, undefined, "refuse"),
   at("byte", 20),

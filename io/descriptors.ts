@@ -8,7 +8,7 @@ import { closeDescriptor } from "./system-calls.ts"
  * A slot holds the descriptor plus one, or 0. A worker that is terminated between opening and recording a descriptor
  * leaks it.
  */
-export class Descriptors {
+export class DescriptorTable {
   readonly #slots: Int32Array
 
   constructor(shared: SharedArrayBuffer) {

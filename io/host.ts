@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import { errno, addressFamily, netlinkType } from "./linux.ts"
 import { listNeighbours, type KernelNeighbour } from "./neighbours.ts"
-import { queryNetlink, dumpNetlink, enableStrictChecking, withNetlink } from "./netlink-socket.ts"
+import { queryNetlink, dumpNetlink, enableStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
 import { encodeInputRouteLookup, decodeUnicastRoute, encodeRouteDump, type UnicastRoute } from "./netlink-routes.ts"
 import { type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
 import { type RouteLookupResult, createRoutingPort } from "./routing.ts"
@@ -47,7 +47,7 @@ export const hostPort: HostPort = {
   neighbours: (limit) => listNeighbours(undefined, limit),
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes: (limit) =>
-    withNetlink((fd) => {
+    withNetlinkSocket((fd) => {
       enableStrictChecking(fd)
       return dumpNetlink(
         fd,
@@ -77,7 +77,7 @@ function accepts(from: string, to: string, interfaceIndex: number): SyscallResul
   const operation = `checking the reverse path to ${from}`
   const request = encodeInputRouteLookup(from, to, interfaceIndex)
   if (request === undefined) return toPlainSyscallFailure(operation, errno.invalid)
-  const response = withNetlink((fd) => queryNetlink(fd, request, netlinkType.newRoute, operation))
+  const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkType.newRoute, operation))
   if (response.ok) return { ok: true, value: true }
   // A rejected packet gives EINVAL since Linux 6.14, and EXDEV before.
   return ["EINVAL", "EXDEV"].includes(response.error.code) ? { ok: true, value: false } : response

@@ -1,5 +1,5 @@
 import { setOrDelete, takeAll } from "../common/collections.ts"
-import type { Descriptors } from "./descriptors.ts"
+import type { DescriptorTable } from "./descriptors.ts"
 import {
   errno,
   addressFamily,
@@ -37,7 +37,10 @@ const buffer = new Uint8Array(bufferLength)
 const attempts = 5
 
 /** All links of this network namespace and their addresses, in the kernel's order. With `index`, only that link, if it exists. */
-export function listInterfaces(descriptors: Descriptors, index?: number): SyscallResult<readonly NetworkInterface[]> {
+export function listInterfaces(
+  descriptors: DescriptorTable,
+  index?: number,
+): SyscallResult<readonly NetworkInterface[]> {
   const opened = openSocket(descriptors, addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
   if (!opened.ok) return opened
   const fd = opened.value
@@ -118,12 +121,12 @@ const maxAgeMs = 60_000
 
 /** The interfaces of this network namespace. Reads only the links that changed; the others keep their identity. */
 export class InterfaceCache {
-  readonly #descriptors: Descriptors
+  readonly #descriptors: DescriptorTable
   readonly #stale = new Set<number>()
   #links = new Map<number, NetworkInterface>()
   #expiresMs = 0
 
-  constructor(descriptors: Descriptors) {
+  constructor(descriptors: DescriptorTable) {
     this.#descriptors = descriptors
   }
 

@@ -16,7 +16,7 @@ export function sendToAllNodes(device: string, message: Uint8Array): SyscallResu
     const text = `interface "${device}" has no link-local address, or no link`
     return { ok: false, error: { code: "EADDRNOTAVAIL", message: text } }
   }
-  return withIcmpv6(device, index, ({ bindTo, send }) => {
+  return withIcmpv6Socket(device, index, ({ bindTo, send }) => {
     // Refused while the address is tentative (RFC 4862 §5.4).
     const bound = bindTo(source.address)
     return bound.ok ? send(message, "ff02::1") : bound
@@ -29,7 +29,7 @@ interface Icmpv6Socket {
 }
 
 /** Opens a raw ICMPv6 socket on one interface, calls `use`, and closes the socket. */
-export function withIcmpv6(
+export function withIcmpv6Socket(
   device: string,
   index: number,
   use: (socket: Icmpv6Socket) => SyscallResult<void>,

@@ -2,7 +2,7 @@ import { errno, addressFamily, messageFlag, netlinkGroup, netlinkRoute, netlinkT
 import { bindNetlink } from "./interfaces.ts"
 import { readDeletedLinkIndex, readLinkIndex, splitNetlinkMessages } from "./netlink.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { Cancel, RawLoop } from "./raw-loop.ts"
+import type { Cancel, PollLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
 import { receive } from "./system-calls.ts"
 
@@ -20,7 +20,7 @@ const maxDatagramsPerRead = 64
 const groups = netlinkGroup.link | netlinkGroup.ipv4Address | netlinkGroup.ipv6Address
 
 /** Subscribes to link and address events of this network namespace. */
-export function monitorLinks(loop: RawLoop, on: LinkEvents): SyscallResult<Cancel> {
+export function monitorLinks(loop: PollLoop, on: LinkEvents): SyscallResult<Cancel> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, addressFamily.netlink, type, netlinkRoute)
   if (!opened.ok) return opened
@@ -46,7 +46,7 @@ export function monitorLinks(loop: RawLoop, on: LinkEvents): SyscallResult<Cance
 
 /** Reads pending events and returns the indexes of deleted interfaces. */
 function drain(fd: number, buffer: Uint8Array, on: LinkEvents): number[] {
-  const gone: number[] = []
+  const removed: number[] = []
   for (let i = 0; i < maxDatagramsPerRead; i++) {
     const length = receive(fd, buffer, buffer.length, messageFlag.doNotWait)
     if (length === errno.again) break
@@ -57,8 +57,8 @@ function drain(fd: number, buffer: Uint8Array, on: LinkEvents): number[] {
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
       on.touched(readLinkIndex(body))
       const index = type === netlinkType.delLink ? readDeletedLinkIndex(body) : undefined
-      if (index !== undefined) gone.push(index)
+      if (index !== undefined) removed.push(index)
     }
   }
-  return gone
+  return removed
 }

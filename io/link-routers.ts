@@ -1,4 +1,4 @@
-import { withIcmpv6 } from "./link-messages.ts"
+import { withIcmpv6Socket } from "./link-messages.ts"
 import { listNeighbours } from "./neighbours.ts"
 import type { SyscallResult } from "./outcome.ts"
 import { interfaceIndex } from "./system-calls.ts"
@@ -34,7 +34,7 @@ const echoRequest = Uint8Array.of(128, 0, 0, 0, 0x42, 0x47, 0, 1)
 
 /** Sends a Router Solicitation. The response is used by the next connection attempt. */
 function solicit(device: string, index: number): SyscallResult<void> {
-  return withIcmpv6(device, index, (socket) => {
+  return withIcmpv6Socket(device, index, (socket) => {
     socket.send(echoRequest, "ff02::2")
     return socket.send(routerSolicitation, "ff02::2")
   })

@@ -1,6 +1,6 @@
 import { errno, addressFamily, ipv6Option, socketLevel, packetMembership, packetOption, socketType } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { RawLoop } from "./raw-loop.ts"
+import type { PollLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
 import { setsockopt } from "./system-calls.ts"
 
@@ -8,16 +8,16 @@ import { setsockopt } from "./system-calls.ts"
  * The multicast groups of one packet socket. Each group is added to the NIC's filter. A UDP socket also joins it, so
  * that the kernel sends MLD reports for snooping switches (RFC 4541).
  */
-export class Memberships {
+export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
-  readonly #loop: Pick<RawLoop, "descriptors">
+  readonly #loop: Pick<PollLoop, "descriptors">
   /** The UDP socket that joined each group, by MAC address. Undefined if the group needs none. */
   readonly #joined = new Map<string, number | undefined>()
   /** UDP sockets, newest first. Each holds a few hundred groups, limited by net.core.optmem_max. */
   #udpFds: readonly number[] = []
 
-  constructor(packetFd: number, interfaceIndex: number, loop: Pick<RawLoop, "descriptors">) {
+  constructor(packetFd: number, interfaceIndex: number, loop: Pick<PollLoop, "descriptors">) {
     this.#packetFd = packetFd
     this.#interfaceIndex = interfaceIndex
     this.#loop = loop

@@ -1,7 +1,7 @@
 import { formatAddress } from "./ip-address.ts"
 import { addressFamily, neighbourAttribute, neighbourFlag, neighbourState, netlinkFlag, netlinkType } from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
-import { dumpNetlink, withNetlink } from "./netlink-socket.ts"
+import { dumpNetlink, withNetlinkSocket } from "./netlink-socket.ts"
 import type { SyscallResult } from "./outcome.ts"
 
 /** An entry of the kernel's ARP or NDP table. */
@@ -29,7 +29,9 @@ export function listNeighbours(
   request.writeUInt16LE(netlinkType.getNeighbour, 4)
   request.writeUInt16LE(netlinkFlag.request | netlinkFlag.dump, 6)
   request.writeUInt8(of === undefined ? 0 : addressFamily[of], headerLength)
-  return withNetlink((fd) => dumpNetlink(fd, request, netlinkType.newNeighbour, decodeNeighbour, "neighbours", limit))
+  return withNetlinkSocket((fd) =>
+    dumpNetlink(fd, request, netlinkType.newNeighbour, decodeNeighbour, "neighbours", limit),
+  )
 }
 
 /** Decodes an ndmsg. Returns undefined for entries without an IP address, such as those of a bridge. */

@@ -20,7 +20,7 @@ export const netlinkBufferBytes = 65_536
 const attempts = 5
 
 /** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
-export function withNetlink<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
+export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
   const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
   if (fd < 0) return toPlainSyscallFailure("opening a netlink socket", fd)
   try {

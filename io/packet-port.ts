@@ -3,7 +3,7 @@ import { InterfaceCache, listInterfaces, type NetworkInterface } from "./interfa
 import { monitorLinks } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
 import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSocket } from "./packet-socket.ts"
-import type { Cancel, RawLoop } from "./raw-loop.ts"
+import type { Cancel, PollLoop } from "./raw-loop.ts"
 
 /** Opens packet sockets. `Environment.packets` has the same shape, and documents the methods. */
 export interface PacketPort {
@@ -14,7 +14,7 @@ export interface PacketPort {
 }
 
 /** Creates the packet port for the thread that runs `loop`. */
-export function createPacketPort(loop: RawLoop): PacketPort {
+export function createPacketPort(loop: PollLoop): PacketPort {
   const watchers = new Set<() => void>()
   const sockets = new Set<PacketSocket>()
   const cache = new InterfaceCache(loop.descriptors)

@@ -9,10 +9,10 @@ import {
   socketOption,
   socketType,
 } from "./linux.ts"
-import { Memberships, encodeMembershipRequest } from "./memberships.ts"
+import { MulticastMemberships, encodeMembershipRequest } from "./memberships.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult, type SystemError, toSystemError } from "./outcome.ts"
 import { buildFilterProgram, type FrameKind } from "./packet-filters.ts"
-import type { RawLoop } from "./raw-loop.ts"
+import type { PollLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferAddress, bind, receive, setsockopt, transmit } from "./system-calls.ts"
 
@@ -38,9 +38,9 @@ const maxFramesPerRead = 256
 export class PacketSocket {
   readonly interfaceIndex: number
   readonly #fd: number
-  readonly #loop: RawLoop
+  readonly #loop: PollLoop
   readonly #on: PacketHandlers
-  readonly #memberships: Memberships
+  readonly #memberships: MulticastMemberships
   readonly #unwatch: () => void
   readonly #closed: (socket: PacketSocket) => void
   readonly #in = new Uint8Array(maxFrameBytes)
@@ -51,7 +51,7 @@ export class PacketSocket {
   constructor(
     fd: number,
     interfaceIndex: number,
-    loop: RawLoop,
+    loop: PollLoop,
     on: PacketHandlers,
     closed: (socket: PacketSocket) => void,
   ) {
@@ -60,7 +60,7 @@ export class PacketSocket {
     this.#loop = loop
     this.#on = on
     this.#closed = closed
-    this.#memberships = new Memberships(fd, interfaceIndex, loop)
+    this.#memberships = new MulticastMemberships(fd, interfaceIndex, loop)
     this.#unwatch = loop.add(fd, () => this.#read())
   }
 
@@ -115,7 +115,7 @@ export class PacketSocket {
  * once.
  */
 export function openPacketSocket(
-  loop: RawLoop,
+  loop: PollLoop,
   at: PacketFilter | CaptureFilter,
   on: PacketHandlers,
   closed: (socket: PacketSocket) => void,

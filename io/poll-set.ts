@@ -1,4 +1,4 @@
-import type { Descriptors } from "./descriptors.ts"
+import type { DescriptorTable } from "./descriptors.ts"
 import { pollEvent, socketType } from "./linux.ts"
 import { closeDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
 
@@ -18,7 +18,7 @@ export class PollSet {
   }
 
   /** Creates the set. Returns undefined if the kernel refuses or the descriptor table is full. */
-  static open(descriptors: Descriptors): PollSet | undefined {
+  static open(descriptors: DescriptorTable): PollSet | undefined {
     const fd = epollCreate(socketType.closeOnExec)
     if (fd < 0) return undefined
     if (descriptors.keep(fd)) return new PollSet(fd)

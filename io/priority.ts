@@ -1,14 +1,14 @@
 import v8 from "node:v8"
 import { realTimeLimit, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { Cancel, RawLoop } from "./raw-loop.ts"
+import type { Cancel, PollLoop } from "./raw-loop.ts"
 import { setLimit, setScheduler } from "./system-calls.ts"
 
 /** The thread loses real-time priority if it uses more than this share of a core in one second. */
 const maxCpuShare = 0.1
 const secondMs = 1000
 /** The thread regains real-time priority after this many seconds below the limit. */
-const calmSeconds = 10
+const lowLoadSeconds = 10
 /**
  * RLIMIT_RTTIME. The kernel kills the process if a real-time thread runs this long without blocking. It is a last
  * resort, because supervision terminates an unresponsive thread earlier.
@@ -29,7 +29,7 @@ export interface PriorityChange {
  * that is too high.
  */
 export class ThreadPriority {
-  readonly #timers: RawLoop["timers"]
+  readonly #timers: PollLoop["timers"]
   readonly #changed: (change: PriorityChange) => void
   #cancelCheck: Cancel | undefined
   #realTime = false
@@ -38,7 +38,7 @@ export class ThreadPriority {
   #lowLoadSeconds = 0
 
   constructor(
-    timers: RawLoop["timers"],
+    timers: PollLoop["timers"],
     /** Called when the thread is demoted or promoted for its CPU use. */
     changed: (change: PriorityChange) => void,
   ) {
@@ -85,7 +85,7 @@ export class ThreadPriority {
   #checkCpuUse(): "settled" | undefined {
     const share = (usedMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
     this.#lowLoadSeconds = share > maxCpuShare ? 0 : this.#lowLoadSeconds + 1
-    const deserved = this.#realTime ? share <= maxCpuShare : this.#lowLoadSeconds >= calmSeconds
+    const deserved = this.#realTime ? share <= maxCpuShare : this.#lowLoadSeconds >= lowLoadSeconds
     const isChanged = deserved !== this.#realTime && this.#setPolicy(deserved).ok
     if (isChanged) this.#changed({ realTime: deserved, share })
     this.#scheduleCheck()

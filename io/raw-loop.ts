@@ -1,4 +1,4 @@
-import { Descriptors, createDescriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
+import { DescriptorTable, createDescriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
 import { errno, pollEvent } from "./linux.ts"
 import { toSystemError } from "./outcome.ts"
 import { PollSet } from "./poll-set.ts"
@@ -29,8 +29,8 @@ const maxPolled = 24
  * libuv's descriptor, which signals messages and termination. `setTimeout` and `setImmediate` do not run during
  * `ppoll`, so the thread must use this loop's `timers` and `immediate`.
  */
-export class RawLoop {
-  readonly descriptors: Descriptors
+export class PollLoop {
+  readonly descriptors: DescriptorTable
   #entries: readonly Entry[] = []
   #pollEntries = new Uint8Array(entryLength)
   #events = new Int16Array(this.#pollEntries.buffer)
@@ -43,7 +43,7 @@ export class RawLoop {
   #overflow: PollSet | undefined
   #running = false
 
-  constructor(descriptors: Descriptors) {
+  constructor(descriptors: DescriptorTable) {
     this.descriptors = descriptors
     this.#layOut()
   }
@@ -182,9 +182,9 @@ export class RawLoop {
  * Creates and starts the loop of the current worker thread. It first closes the `descriptors` that a previous worker
  * left open. Without a shared table, a terminated thread leaks its sockets.
  */
-export function createRawLoop(descriptors: SharedArrayBuffer = createDescriptorTable()): RawLoop {
+export function createPollLoop(descriptors: SharedArrayBuffer = createDescriptorTable()): PollLoop {
   closeLeakedDescriptors(descriptors)
-  const loop = new RawLoop(new Descriptors(descriptors))
+  const loop = new PollLoop(new DescriptorTable(descriptors))
   loop.start()
   return loop
 }

@@ -14,7 +14,13 @@ import {
   encodeRuleDump,
   encodeRuleRequest,
 } from "./netlink-routes.ts"
-import { queryNetlink, netlinkBufferBytes, dumpNetlink, enableStrictChecking, withNetlink } from "./netlink-socket.ts"
+import {
+  queryNetlink,
+  netlinkBufferBytes,
+  dumpNetlink,
+  enableStrictChecking,
+  withNetlinkSocket,
+} from "./netlink-socket.ts"
 import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
 import { interfaceIndex, receive, transmit } from "./system-calls.ts"
 
@@ -43,7 +49,7 @@ export interface RoutingPort {
 
 /** Creates synchronous access to the kernel's routes and rules. `protocol` tags the entries that it manages. */
 export const createRoutingPort = (protocol: number): RoutingPort => ({
-  listOwned: () => ours(protocol),
+  listOwned: () => listOwned(protocol),
   apply: (changes) => apply(changes, protocol),
   reach,
 })
@@ -51,8 +57,8 @@ export const createRoutingPort = (protocol: number): RoutingPort => ({
 /** Limits a batch, because all its errors must fit into the socket's receive buffer. */
 const batchSize = 128
 
-function ours(protocol: number): ReturnType<RoutingPort["listOwned"]> {
-  return withNetlink((fd) => {
+function listOwned(protocol: number): ReturnType<RoutingPort["listOwned"]> {
+  return withNetlinkSocket((fd) => {
     enableStrictChecking(fd)
     const routes: KernelRoute[] = []
     const rules: KernelRule[] = []
@@ -72,7 +78,7 @@ function apply(changes: readonly RoutingChange[], protocol: number): readonly Sy
   const outcomes: SyscallResult<void>[] = []
   for (let at = 0; at < changes.length; at += batchSize) {
     const batch = changes.slice(at, at + batchSize)
-    const result = withNetlink((fd) => applyBatch(fd, batch, protocol))
+    const result = withNetlinkSocket((fd) => applyBatch(fd, batch, protocol))
     outcomes.push(...(result.ok ? result.value : batch.map(() => result)))
   }
   return outcomes
@@ -143,7 +149,7 @@ function reach(address: string, device?: string): SyscallResult<RouteLookupResul
   if (index !== undefined && index <= 0) return toPlainSyscallFailure(`${operation} by "${device}"`, errno.noDevice)
   const request = encodeRouteLookup(address, index)
   if (request === undefined) return toPlainSyscallFailure(operation, errno.invalid)
-  return withNetlink((fd) => {
+  return withNetlinkSocket((fd) => {
     const answer = queryNetlink(fd, request, netlinkType.newRoute, operation)
     return answer.ok ? reachIn(answer.value, address) : answer
   })

@@ -23,7 +23,7 @@ export interface PreparedTcp {
   readonly explain: () => string | undefined
 }
 
-/** Creates a socket with the options that must be set before the SYN. Node takes it over, so it needs no `RawLoop`. */
+/** Creates a socket with the options that must be set before the SYN. Node takes it over, so it needs no `PollLoop`. */
 export function prepareTcp(to: TcpTarget): SyscallResult<PreparedTcp> {
   const host = hostOf(to)
   if (!host.ok) return host

@@ -10,7 +10,7 @@ import {
   socketType,
 } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult, type SystemError, toSystemError } from "./outcome.ts"
-import type { RawLoop } from "./raw-loop.ts"
+import type { PollLoop } from "./raw-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferAddress, bind, receiveMessage, setsockopt, transmitTo } from "./system-calls.ts"
 
@@ -39,7 +39,7 @@ export interface DatagramPort {
 }
 
 /** Creates the datagram port for the thread that runs `loop`. */
-export const createDatagramPort = (loop: RawLoop): DatagramPort => ({ open: (at, on) => openUdpSocket(loop, at, on) })
+export const createDatagramPort = (loop: PollLoop): DatagramPort => ({ open: (at, on) => openUdpSocket(loop, at, on) })
 
 /** Longer received datagrams are truncated. */
 const maxDatagramBytes = 2048
@@ -59,7 +59,7 @@ type Version = 4 | 6
 export class UdpSocket {
   readonly #fd: number
   readonly #version: Version
-  readonly #loop: RawLoop
+  readonly #loop: PollLoop
   readonly #on: DatagramHandlers
   readonly #unwatch: () => void
   readonly #incoming: ReceiveBuffer
@@ -69,7 +69,7 @@ export class UdpSocket {
   #open = true
 
   /** Do not call this directly. Use `createDatagramPort`. */
-  constructor(fd: number, version: Version, loop: RawLoop, on: DatagramHandlers) {
+  constructor(fd: number, version: Version, loop: PollLoop, on: DatagramHandlers) {
     this.#fd = fd
     this.#version = version
     this.#loop = loop
@@ -116,7 +116,7 @@ export class UdpSocket {
   }
 }
 
-function openUdpSocket(loop: RawLoop, at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket> {
+function openUdpSocket(loop: PollLoop, at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket> {
   const address = socketAddress(at)
   if (address === undefined) return toSyscallFailure(`binding to ${at.address} port ${at.port}`, errno.invalid)
   const version = versionOf(at.address)

@@ -43,7 +43,7 @@ export async function addService(lab: Lab, name: string, pool?: string): Promise
 }
 
 /** Creates a dual-stack Service and waits for both addresses. */
-export async function addDualStackService(lab: Lab, name: string, pool?: string): Promise<DualStack> {
+export async function addDualStackService(lab: Lab, name: string, pool?: string): Promise<DualStackAddresses> {
   await lab.kube.apply(buildService(name, pool, true))
   return until(`two addresses for Service ${name}`, 30_000, async () => {
     const [ipv4, ipv6] = await addressesOf(lab, name)
@@ -51,7 +51,7 @@ export async function addDualStackService(lab: Lab, name: string, pool?: string)
   })
 }
 
-export interface DualStack {
+export interface DualStackAddresses {
   readonly ipv4: string
   readonly ipv6: string
 }

@@ -1,5 +1,5 @@
 import type { LabLayout } from "./layout.ts"
-import { run } from "./run.ts"
+import { runProgram } from "./run.ts"
 
 export interface ClientResponse {
   readonly ok: boolean
@@ -21,18 +21,18 @@ export interface LabClient {
 export const createNamespaceClient = (lab: LabLayout): LabClient => ({
   request: (ip, timeoutSeconds) => curl(lab, ip, timeoutSeconds),
   async learnedMac(ip) {
-    const { out } = await run("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
+    const { out } = await runProgram("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
     return /lladdr ([0-9a-f:]{17}) (?!FAILED|INCOMPLETE)/.exec(out)?.[1]
   },
   async forgetMac(ip) {
-    await run("ip", ["-n", lab.client.namespace, "neigh", "del", ip, "dev", "eth0"])
+    await runProgram("ip", ["-n", lab.client.namespace, "neigh", "del", ip, "dev", "eth0"])
   },
 })
 
 /** Runs curl in the client's network namespace. */
 export async function curl(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<ClientResponse> {
-  const began = performance.now()
-  const ran = await run("ip", [
+  const startMs = performance.now()
+  const ran = await runProgram("ip", [
     "netns",
     "exec",
     lab.client.namespace,
@@ -44,5 +44,5 @@ export async function curl(lab: LabLayout, ip: string, timeoutSeconds = 2): Prom
     String(timeoutSeconds),
     `http://${ip.includes(":") ? `[${ip}]` : ip}/`,
   ])
-  return { ok: ran.code === 0, text: (ran.code === 0 ? ran.out : ran.error).trim(), ms: performance.now() - began }
+  return { ok: ran.code === 0, text: (ran.code === 0 ? ran.out : ran.error).trim(), ms: performance.now() - startMs }
 }

@@ -3,14 +3,14 @@ import { UserError } from "../common/user-error.ts"
 import { detectNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
 import { runLabDemo } from "./demo.ts"
 import { runDashboard } from "../ui/web/run.ts"
-import { createExperiments } from "./experiments.ts"
+import { createFaultInjector } from "./experiments.ts"
 import { isFrrInstalled } from "./frr.ts"
 import { runInteractiveLab } from "./interact.ts"
 import { type Lab, startLab } from "./lab.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
 import { createLabLayout } from "./layout.ts"
 import { systemNamespace } from "./objects.ts"
-import { run } from "./run.ts"
+import { runProgram } from "./run.ts"
 import { unlessStopped } from "./wait.ts"
 
 type Reporter = (line: string) => void
@@ -28,7 +28,7 @@ export interface LabOptions {
  * Runs `troupe lab`, cleans up, and returns the exit code.
  * @throws {UserError} if an option is invalid or a prerequisite is missing.
  */
-export async function labCommand(options: LabOptions): Promise<number> {
+export async function runLabCommand(options: LabOptions): Promise<number> {
   if (!isLabName(options.name)) throw new UserError(`--name ${options.name}: use lowercase letters, digits and dashes`)
   if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes takes a number from 1 to 9")
   if (options.script !== undefined && options.script !== "demo") {
@@ -93,7 +93,7 @@ async function withPage<T>(lab: Lab, use: (page: string) => Promise<T>): Promise
     lab: lab.layout.name,
     troupeNamespace: systemNamespace,
     port: 0,
-    experiments: createExperiments(lab),
+    experiments: createFaultInjector(lab),
   }
   let page: Promise<void> = Promise.resolve()
   const line = await new Promise<string>((resolve) => {
@@ -116,10 +116,10 @@ export async function runUnattended(
   directory: string,
   stopped: AbortSignal,
 ): Promise<number> {
-  const began = performance.now()
+  const startMs = performance.now()
   try {
     await unlessStopped(stopped, scenario())
-    report(`all steps passed (${((performance.now() - began) / 1000).toFixed(1)} s)`)
+    report(`all steps passed (${((performance.now() - startMs) / 1000).toFixed(1)} s)`)
     return 0
   } catch (error) {
     if (!(error instanceof UserError)) throw error
@@ -132,6 +132,6 @@ export async function runUnattended(
 
 /** Reads the end of each log before the lab's directory is removed. */
 async function lastLogLines(directory: string): Promise<string[]> {
-  const { out } = await run("sh", ["-c", 'cd "$0" && tail -n 15 *.log', directory])
+  const { out } = await runProgram("sh", ["-c", 'cd "$0" && tail -n 15 *.log', directory])
   return out.trim().split("\n")
 }

@@ -12,13 +12,13 @@ export type StepRunner = (description: string, run: () => Promise<string>) => Pr
 
 /** Returns a function that runs a step and prints its result and duration. */
 export function createStepRunner(report: (line: string) => void): StepRunner {
-  const began = performance.now()
+  const startMs = performance.now()
   return async (description, run) => {
     const from = performance.now()
     const result = await run()
     const now = performance.now()
     report(
-      `${((now - began) / 1000).toFixed(2).padStart(7)} s  ok  ${description}: ${result} (${(now - from).toFixed(0)} ms)`,
+      `${((now - startMs) / 1000).toFixed(2).padStart(7)} s  ok  ${description}: ${result} (${(now - from).toFixed(0)} ms)`,
     )
     return result
   }
@@ -54,8 +54,8 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
   const successor = await step("the successor answers ARP", () =>
     actions.waitForArpReply(lab, web.ipv4, { not: leader }),
   )
-  const tookS = ((performance.now() - killed) / 1000).toFixed(2)
-  report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${tookS} s`)
+  const elapsedSeconds = ((performance.now() - killed) / 1000).toFixed(2)
+  report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${elapsedSeconds} s`)
   await step("and NDP", () => actions.waitForArpReply(lab, web.ipv6, { not: leader }))
   await reached(lab, step, web, " again")
   if (router !== undefined) await reached(lab, step, router.shop, ": its routes are kept")
@@ -67,8 +67,8 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
   await router?.end()
 }
 
-async function addressed(lab: Lab, step: StepRunner, name: string, pool?: string): Promise<actions.DualStack> {
-  let found: actions.DualStack | undefined
+async function addressed(lab: Lab, step: StepRunner, name: string, pool?: string): Promise<actions.DualStackAddresses> {
+  let found: actions.DualStackAddresses | undefined
   await step(`Service ${name} gets addresses${pool === undefined ? "" : " for BGP"}`, async () => {
     found = await actions.addDualStackService(lab, name, pool)
     return `${found.ipv4}, ${found.ipv6}`
@@ -79,7 +79,7 @@ async function addressed(lab: Lab, step: StepRunner, name: string, pool?: string
 async function reached(
   lab: Lab,
   step: StepRunner,
-  { ipv4, ipv6 }: actions.DualStack,
+  { ipv4, ipv6 }: actions.DualStackAddresses,
   description: string,
 ): Promise<void> {
   const verb = lab.network.kind === "real" ? "curl" : "resolve"
@@ -130,8 +130,8 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
       await step("Service shop is deleted; BIRD's log", async () => {
         await lab.kube.remove(buildService("shop"))
         return until("the router to drop the routes", 30_000, async () => {
-          const gone = events().changes.filter((change) => change.includes("> removed "))
-          return gone.length === names.length * prefixes.length && `${gone.length} routes removed`
+          const removed = events().changes.filter((change) => change.includes("> removed "))
+          return removed.length === names.length * prefixes.length && `${removed.length} routes removed`
         })
       })
     },

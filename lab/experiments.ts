@@ -10,7 +10,7 @@ import { onSegment, getServiceIps } from "./observe.ts"
 const failoverTimeoutMs = 15_000
 
 /** Returns the failures that the lab's page can inject: a killed speaker, a cut link, and cut gossip. */
-export function createExperiments(lab: Lab): Experiments {
+export function createFaultInjector(lab: Lab): Experiments {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout
 
@@ -54,14 +54,14 @@ export function createExperiments(lab: Lab): Experiments {
     async change(wanted) {
       const { target, node, broken } = wanted
       const ip = broken && target !== "gossip" ? await addressAt(node) : undefined
-      const beganMs = performance.now()
+      const startMs = performance.now()
       await change(wanted)
       const done = descriptions[target](node, broken)
       if (!broken) return done
       if (target === "gossip") return `${done}; its addresses should not move`
       if (ip === undefined) return `${done}; no address had to move`
       const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
-      return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - beganMs)} ms, at ${to}`
+      return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - startMs)} ms, at ${to}`
     },
   }
 }

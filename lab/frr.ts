@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import type { Host, LabLayout } from "./layout.ts"
 import type { Program } from "./processes.ts"
-import { isInstalled, run } from "./run.ts"
+import { isInstalled, runProgram } from "./run.ts"
 
 const daemons = "/usr/lib/frr"
 const reloader = fileURLToPath(new URL("../daemon/frr/frr-reloader.sh", import.meta.url))
@@ -23,7 +23,7 @@ export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Hos
   for (const directory of [own, shared]) fs.mkdirSync(directory, { recursive: true })
   for (const file of ["zebra.conf", "bgpd.conf", "frr.conf"]) fs.writeFileSync(`${own}/${file}`, "")
   fs.writeFileSync(`${own}/vtysh.conf`, "service integrated-vtysh-config\n")
-  await run("chown", ["-R", "frr:frrvty", own])
+  await runProgram("chown", ["-R", "frr:frrvty", own])
   // The user frr must be able to traverse the directory.
   fs.chmodSync(lab.directory, 0o711)
   const files = (daemon: string) => ["-f", `${own}/${daemon}.conf`, "-i", `${own}/${daemon}.pid`]

@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises"
 import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
-import type { TreeNode } from "../supervision/introspection.ts"
+import type { ActorTreeNode } from "../supervision/introspection.ts"
 import { type KeyAction, type LabExtension, runTop } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
@@ -132,6 +132,6 @@ function keys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
 const pick = <T>(from: readonly T[]): T | undefined => from[Math.floor(Math.random() * from.length)]
 
 /** Returns all actor paths in the tree, with parents before children. */
-export function listActorPaths(tree: TreeNode): string[] {
+export function listActorPaths(tree: ActorTreeNode): string[] {
   return [...(tree.path === "/" ? [] : [tree.path]), ...tree.children.flatMap(listActorPaths)]
 }

@@ -76,7 +76,7 @@ export async function lockLab(lab: LabLayout): Promise<void> {
 
 /** Kills the lab's remaining processes, and removes its namespaces and files. */
 export async function unlockLab(lab: LabLayout): Promise<void> {
-  for (const pid of strays(lab)) {
+  for (const pid of findOrphanedProcesses(lab)) {
     try {
       process.kill(pid, "SIGKILL")
     } catch {
@@ -88,7 +88,7 @@ export async function unlockLab(lab: LabLayout): Promise<void> {
 }
 
 /** Lists the surviving processes of a killed lab. Checks their command lines, since process IDs are reused. */
-function strays(lab: LabLayout): number[] {
+function findOrphanedProcesses(lab: LabLayout): number[] {
   const files = fs.existsSync(lab.directory) ? fs.readdirSync(lab.directory) : []
   return files
     .filter((file) => file.endsWith(".pid"))

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import { type LabClient, createNamespaceClient } from "./client.ts"
 import { gossipPort, type Host, listLabHosts, type LabLayout } from "./layout.ts"
-import { getFirstLine, runIpBatch, run } from "./run.ts"
+import { getFirstLine, runIpBatch, runProgram } from "./run.ts"
 
 /**
  * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
@@ -34,7 +34,7 @@ export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Prom
   for (const host of hosts) {
     // `ip` returns to the namespace in which it started, which a user namespace forbids for the machine's. So start it in a new
     // one.
-    const added = await run("unshare", ["--net", "ip", "netns", "add", host.namespace])
+    const added = await runProgram("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
       throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)
   }
@@ -94,17 +94,17 @@ async function plugIn(lab: LabLayout, host: Host): Promise<void> {
  */
 export async function setSysctls(host: Host, values: Readonly<Record<string, number>>): Promise<void> {
   const script = Object.entries(values).map(([key, value]) => `echo ${value} > /proc/sys/${key.replaceAll(".", "/")}`)
-  const ran = await run("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
+  const ran = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
   if (ran.code !== 0) throw new UserError(`cannot set the sysctls of ${host.name}: ${getFirstLine(ran.error)}`)
 }
 
 /** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */
 export async function removeNetwork(lab: LabLayout): Promise<void> {
   // Match by pattern, since a killed lab may have had more nodes.
-  const ours = new RegExp(`^troupe-${lab.name}-(switch|client|router|control-plane|node-\\d+)$`)
-  const there = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
-  for (const namespace of there.filter((name) => ours.test(name))) {
-    const { out } = await run("ip", ["netns", "pids", namespace])
+  const own = new RegExp(`^troupe-${lab.name}-(switch|client|router|control-plane|node-\\d+)$`)
+  const existing = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
+  for (const namespace of existing.filter((name) => own.test(name))) {
+    const { out } = await runProgram("ip", ["netns", "pids", namespace])
     for (const pid of out.split(/\s+/).filter(Boolean)) {
       try {
         process.kill(Number(pid), "SIGKILL")
@@ -112,7 +112,7 @@ export async function removeNetwork(lab: LabLayout): Promise<void> {
         // The process has already exited.
       }
     }
-    await run("ip", ["netns", "del", namespace])
+    await runProgram("ip", ["netns", "del", namespace])
   }
 }
 
@@ -120,7 +120,7 @@ export async function removeNetwork(lab: LabLayout): Promise<void> {
 export async function readNodeMacs(lab: LabLayout): Promise<ReadonlyMap<string, string>> {
   const macs = new Map<string, string>()
   for (const node of lab.nodes) {
-    const { out } = await run("ip", ["-n", node.namespace, "-j", "link", "show", "eth0"])
+    const { out } = await runProgram("ip", ["-n", node.namespace, "-j", "link", "show", "eth0"])
     const [link] = JSON.parse(out) as { address: string }[]
     if (link) macs.set(link.address, node.name)
   }
@@ -152,7 +152,7 @@ export async function startRealNetwork(lab: LabLayout): Promise<LabNetwork> {
         for (const protocol of ["udp", "tcp"]) {
           const to = namespace === node.namespace ? "" : `to ${node.address}`
           const rule = `${to} ipproto ${protocol} dport ${gossipPort} blackhole`
-          await run("ip", `-n ${namespace} rule ${isCut ? "add" : "del"} pref 100 ${rule}`.split(/\s+/))
+          await runProgram("ip", `-n ${namespace} rule ${isCut ? "add" : "del"} pref 100 ${rule}`.split(/\s+/))
         }
     },
   }

@@ -1,7 +1,7 @@
 import { getLabRoot, labRootVariable } from "../admin/connect/local-labs.ts"
 import { UserError } from "../common/user-error.ts"
 import { listMissingCapabilities } from "./lock.ts"
-import { isInstalled, run } from "./run.ts"
+import { isInstalled, runProgram } from "./run.ts"
 
 /** How this process can get network namespaces. `advice` tells the user how to get them. */
 export type NamespaceAccess =
@@ -31,7 +31,8 @@ export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
   for (const [program, name] of Object.entries({ ip: "iproute2", curl: "curl", unshare: "util-linux", mount: "mount" }))
     if (!(await isInstalled(program))) missing.push(name)
   if (missing.length > 0) return { kind: "unavailable", advice: `install ${missing.join(", ")}` }
-  const succeeds = async (flags: readonly string[]) => (await run("unshare", [...flags, "sh", "-ec", trial])).code === 0
+  const succeeds = async (flags: readonly string[]) =>
+    (await runProgram("unshare", [...flags, "sh", "-ec", trial])).code === 0
   if (listMissingCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
   if (await succeeds(userNamespaceFlags)) return { kind: "user-namespace" }
   const advice = process.getuid?.() === 0 ? "run on a host or with --privileged" : "use sudo or allow user namespaces"

@@ -50,7 +50,7 @@ export interface ProcessTable {
 interface Entry {
   readonly program: Program | InlineProgram
   child: RunningProgram | undefined
-  wanted: boolean
+  shouldRun: boolean
   restarts: number
   startedMs: number
 }
@@ -82,12 +82,12 @@ export function createProcessTable(
       if (entry.child !== child) return
       entry.child = undefined
       on.changed?.(program.name, false)
-      if (!entry.wanted) return
+      if (!entry.shouldRun) return
       on.exited(program.name, exitStatus)
       // Delay the restart after an early exit, to avoid a hot loop.
       const delayMs = performance.now() - entry.startedMs > 5_000 ? 0 : 1_000
       setTimeout(() => {
-        if (!entry.wanted || entry.child) return
+        if (!entry.shouldRun || entry.child) return
         entry.restarts++
         launch(entry)
       }, delayMs)
@@ -95,21 +95,21 @@ export function createProcessTable(
     void child.ended.then(ended)
   }
 
-  const gone = async (entry: Entry): Promise<unknown> => entry.child?.ended
+  const waitForExit = async (entry: Entry): Promise<unknown> => entry.child?.ended
 
   return {
     start(program) {
       const before = entries.get(program.name)
       if (before?.child) return
-      const entry: Entry = { program, child: undefined, wanted: true, restarts: before?.restarts ?? 0, startedMs: 0 }
+      const entry: Entry = { program, child: undefined, shouldRun: true, restarts: before?.restarts ?? 0, startedMs: 0 }
       entries.set(program.name, entry)
       launch(entry)
     },
     async kill(name) {
       const entry = entries.get(name)
       if (!entry?.child) return false
-      entry.wanted = false
-      const done = gone(entry)
+      entry.shouldRun = false
+      const done = waitForExit(entry)
       entry.child.kill("SIGKILL")
       await done
       return true
@@ -120,13 +120,13 @@ export function createProcessTable(
     async stopAll() {
       const all = [...entries.values()]
       for (const entry of all) {
-        entry.wanted = false
+        entry.shouldRun = false
         entry.child?.kill("SIGTERM")
       }
       const late = setTimeout(() => {
         for (const entry of all) entry.child?.kill("SIGKILL")
       }, 3_000)
-      await Promise.all(all.map(gone))
+      await Promise.all(all.map(waitForExit))
       clearTimeout(late)
     },
   }

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
 import type { Program } from "./processes.ts"
-import { isInstalled, run } from "./run.ts"
+import { isInstalled, runProgram } from "./run.ts"
 
 export interface RouterRoute {
   readonly prefix: string
@@ -55,14 +55,14 @@ ${[...bfd, ...neighbours].join("\n")}
 
 /** Returns the router's BGP table, or an empty list if BIRD does not respond. */
 export async function readRouterRoutes(lab: LabLayout): Promise<readonly RouterRoute[]> {
-  const { out } = await run("birdc", ["-s", control(lab), "show", "route"])
+  const { out } = await runProgram("birdc", ["-s", control(lab), "show", "route"])
   return parseRoutes(out)
 }
 
 /** Returns the next hops of the prefix in the router's kernel. */
 export async function readKernelNextHops(lab: LabLayout, prefix: string): Promise<readonly string[]> {
   const family = prefix.includes(":") ? "-6" : "-4"
-  const { out } = await run("ip", ["-n", lab.router.namespace, family, "-j", "route", "show", prefix])
+  const { out } = await runProgram("ip", ["-n", lab.router.namespace, family, "-j", "route", "show", prefix])
   const routes = JSON.parse(out || "[]") as { gateway?: string; nexthops?: { gateway: string }[] }[]
   return routes.flatMap(({ gateway, nexthops = [] }) => gateway ?? nexthops.map((hop) => hop.gateway)).sort()
 }

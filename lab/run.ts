@@ -9,7 +9,7 @@ export interface RunResult {
 }
 
 /** Runs a program until it exits. Never throws: a missing or killed program gives the code 127. */
-export function run(
+export function runProgram(
   command: string,
   args: readonly string[],
   options: { readonly timeoutMs?: number; readonly input?: string } = {},
@@ -31,7 +31,7 @@ export function run(
 
 /** Returns true if the program is on the PATH. */
 export async function isInstalled(program: string): Promise<boolean> {
-  return (await run("sh", ["-c", `command -v ${program}`])).code === 0
+  return (await runProgram("sh", ["-c", `command -v ${program}`])).code === 0
 }
 
 /**
@@ -40,7 +40,7 @@ export async function isInstalled(program: string): Promise<boolean> {
  */
 export async function runIpBatch(namespace: string | undefined, commands: readonly string[]): Promise<void> {
   const namespaceArgs = namespace === undefined ? [] : ["-n", namespace]
-  const ran = await run("ip", [...namespaceArgs, "-batch", "-"], { input: `${commands.join("\n")}\n` })
+  const ran = await runProgram("ip", [...namespaceArgs, "-batch", "-"], { input: `${commands.join("\n")}\n` })
   if (ran.code !== 0) throw new UserError(`the network of the lab cannot be built: ${getFirstLine(ran.error)}`)
 }
 

@@ -27,7 +27,7 @@ export interface SupervisionPolicy {
 }
 
 /** When a child is restarted: always (`permanent`), only after a crash (`transient`), or never (`temporary`). */
-export type Restart = "permanent" | "transient" | "temporary"
+export type RestartType = "permanent" | "transient" | "temporary"
 
 /** Describes a child actor to its supervisor. */
 export interface ChildSpec<Config, State, Message, ParentMessage = never> {
@@ -35,7 +35,7 @@ export interface ChildSpec<Config, State, Message, ParentMessage = never> {
   readonly id: string
   readonly actor: Actor<Config, State, Message>
   readonly config: Config
-  readonly restart?: Restart
+  readonly restart?: RestartType
   /** The timeout for `stop`. Default: 5 seconds. */
   readonly shutdownMs?: number
   readonly mailbox?: MailboxLimits
@@ -53,7 +53,7 @@ export interface MailboxLimits {
 export interface ThreadSpec<Message, ParentMessage = never> {
   readonly id: string
   readonly entry: ThreadEntry<Message>
-  readonly restart?: Restart
+  readonly restart?: RestartType
   readonly shutdownMs?: number
   /** The worker is pinged every `everyMs` and terminated after `silentMs` without a reply. */
   readonly liveness?: { readonly everyMs: number; readonly silentMs: number }
@@ -114,12 +114,12 @@ export interface Context<Message> {
 }
 
 /** A log level. */
-export type LogSeverity = Exclude<keyof Log, "debugs">
+export type LogSeverity = Exclude<keyof Log, "isDebugEnabled">
 
 /** A structured logger. */
 export interface Log {
   /** False if debug logging is disabled, so that callers can skip building debug messages. */
-  readonly debugs?: boolean
+  readonly isDebugEnabled?: boolean
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void
   info(message: string, fields?: Readonly<Record<string, unknown>>): void
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void

@@ -1,10 +1,10 @@
 import { Actor as NactActor } from "nact/lib/actor.js"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Actor, Exit, MailboxLimits, Restart } from "./actor.ts"
+import type { Actor, Exit, MailboxLimits, RestartType } from "./actor.ts"
 import { ActorContext } from "./context.ts"
 import { describeThrown } from "./describe.ts"
 import type { ChildSupervisor } from "./family.ts"
-import type { TreeNode } from "./introspection.ts"
+import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import { type SystemMessage, Mailbox, cancelledMessage } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
@@ -19,7 +19,7 @@ export interface ResolvedChildSpec {
   readonly id: string
   readonly actor: AnyActor
   readonly config: unknown
-  readonly restart: Restart
+  readonly restart: RestartType
   readonly shutdownMs: number
   readonly mailbox?: MailboxLimits
   readonly started?: (child: ActorRef<unknown>) => unknown
@@ -181,7 +181,7 @@ export class ActorCell extends NactActor implements Runnable {
   }
 
   /** Returns a snapshot of this actor and its descendants. */
-  subtree(restarts: number, lastError: string | undefined): Promise<TreeNode> {
+  subtree(restarts: number, lastError: string | undefined): Promise<ActorTreeNode> {
     return snapshotActor(this, restarts, lastError)
   }
 

@@ -8,7 +8,7 @@ import type { Cancel, Environment } from "./environment.ts"
 export type AskResult<R> = { readonly ok: true; readonly value: R } | { readonly ok: false; readonly error: AskFailure }
 
 interface Watch {
-  wanted: boolean
+  isActive: boolean
   cancel: Cancel
 }
 
@@ -70,12 +70,12 @@ export class ActorContext implements Context<unknown> {
     if (this.#cell.phase === "stopping" || this.#cell.phase === "dead") return
     const key = keyOf(target)
     const watches = (this.#watches ??= new Map())
-    const watch: Watch = { wanted: true, cancel: () => {} }
+    const watch: Watch = { isActive: true, cancel: () => {} }
     watches.set(key, watch)
     watch.cancel = this.#cell.kernel.watch(target, (exit) =>
       this.#cell.post({
         open: () => {
-          if (!watch.wanted) return undefined
+          if (!watch.isActive) return undefined
           watches.delete(key)
           return { message: onExit(exit) }
         },
@@ -87,7 +87,7 @@ export class ActorContext implements Context<unknown> {
     const key = keyOf(target)
     const watch = this.#watches?.get(key)
     if (watch === undefined) return
-    watch.wanted = false
+    watch.isActive = false
     watch.cancel()
     this.#watches?.delete(key)
   }
@@ -111,7 +111,7 @@ function keyOf(target: ActorRef<never>): string {
 
 function withActor(log: Log, actor: string): Log {
   return {
-    debugs: log.debugs !== false,
+    isDebugEnabled: log.isDebugEnabled !== false,
     debug: (message, fields) => log.debug(message, { actor, ...fields }),
     info: (message, fields) => log.info(message, { actor, ...fields }),
     warn: (message, fields) => log.warn(message, { actor, ...fields }),

@@ -181,7 +181,7 @@ export class ChildSupervisor {
     for (let id = stop.shift(); id !== undefined; id = stop.shift()) {
       const child = this.#children.get(id)
       if (child?.plan !== plan || child.cell === undefined || child.cell.phase === "dead") continue
-      child.cell.watch(() => this.#soon(() => this.#clear(plan, stop)))
+      child.cell.watch(() => this.#defer(() => this.#clear(plan, stop)))
       child.cell.end("normal")
       return
     }
@@ -194,7 +194,7 @@ export class ChildSupervisor {
 
   /** Restarts the plan's children through the run queue, so that an earlier stop request takes precedence. */
   #launch(plan: RestartPlan): void {
-    this.#soon(() => {
+    this.#defer(() => {
       if (this.#stopped !== undefined || this.#owner.phase === "stopping") return
       for (const id of plan.start) {
         const child = this.#children.get(id)
@@ -222,7 +222,7 @@ export class ChildSupervisor {
   #pump(): void {
     if (this.#pumping || this.#starting !== undefined || this.#toStart.length === 0) return
     this.#pumping = true
-    this.#soon(() => {
+    this.#defer(() => {
       this.#pumping = false
       const cell = this.#toStart.shift()
       if (cell === undefined) return
@@ -232,7 +232,7 @@ export class ChildSupervisor {
       const before = findLivePredecessor(cell.predecessor)
       cell.predecessor = undefined
       if (before === undefined) cell.begin()
-      else before.watch(() => this.#soon(() => cell.begin()))
+      else before.watch(() => this.#defer(() => cell.begin()))
       if (this.#starting === cell && this.#supervisor.policy.strategy === "one_for_one")
         this.#siblingWait = this.#owner.kernel.environment.timers.after(siblingWaitMs, () => this.#startNext(cell))
     })
@@ -259,7 +259,7 @@ export class ChildSupervisor {
     done?.()
   }
 
-  #soon(run: () => void): void {
+  #defer(run: () => void): void {
     this.#owner.kernel.queue.pushFirst(run)
   }
 

@@ -1,5 +1,5 @@
 /** One actor in a snapshot of the tree. It is plain data, so it can cross threads and be printed as JSON. */
-export interface TreeNode {
+export interface ActorTreeNode {
   readonly path: string
   readonly kind: string
   readonly thread: string
@@ -9,7 +9,7 @@ export interface TreeNode {
   readonly handled: number
   readonly restarts: number
   readonly lastError?: string
-  readonly children: readonly TreeNode[]
+  readonly children: readonly ActorTreeNode[]
 }
 
 /** Totals across all threads. `actors` is the current number; the others are cumulative. */

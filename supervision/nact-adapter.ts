@@ -42,36 +42,36 @@ export class NactAdapter {
   }
 
   /** Replaces an actor that nact's `spawn` created by a supervised actor with the same function and properties. */
-  adopt(parent: ActorCell, made: NactActor): void {
-    made.initializeState = () => {}
-    made.setTimeout = () => {}
+  adopt(parent: ActorCell, spawned: NactActor): void {
+    spawned.initializeState = () => {}
+    spawned.setTimeout = () => {}
     const ref = this.#kernel.spawn(parent, {
-      id: made.name,
+      id: spawned.name,
       actor: this.#plainActor,
-      config: made,
+      config: spawned,
       restart: "transient",
     })
-    made.reference = this.ref(ref)
+    spawned.reference = this.ref(ref)
   }
 
   /** The behaviour of an actor made by nact's `spawn`: its function, called as nact would call it. */
-  readonly #plainActor: Actor<NactActor, { readonly made: NactActor; readonly state: unknown }, unknown> = {
+  readonly #plainActor: Actor<NactActor, { readonly spawned: NactActor; readonly state: unknown }, unknown> = {
     kind: "nact",
-    start: (made, context) => {
-      this.#awaitIdle(made, context)
-      return { made, state: made.initialStateFunc?.(this.#contextOf(context)) ?? made.initialState }
+    start: (spawned, context) => {
+      this.#awaitIdle(spawned, context)
+      return { spawned, state: spawned.initialStateFunc?.(this.#contextOf(context)) ?? spawned.initialState }
     },
-    receive: async ({ made, state }, message, context) => {
+    receive: async ({ spawned, state }, message, context) => {
       if (message === idle) {
         context.stop()
-        return { made, state }
+        return { spawned, state }
       }
       const own = this.#contextOf(context)
-      const next = await made.f.call(own, state, this.#withRefs(message), own)
-      this.#awaitIdle(made, context)
-      return { made, state: next }
+      const next = await spawned.f.call(own, state, this.#withRefs(message), own)
+      this.#awaitIdle(spawned, context)
+      return { spawned, state: next }
     },
-    stop: async ({ made, state }, context) => made.afterStop(state, this.#contextOf(context)),
+    stop: async ({ spawned, state }, context) => spawned.afterStop(state, this.#contextOf(context)),
   }
 
   #awaitIdle({ shutdownPeriod }: NactActor, { timers }: Context<unknown>): void {

@@ -1,4 +1,4 @@
-import type { Exit, Restart, SupervisionPolicy } from "./actor.ts"
+import type { Exit, RestartType, SupervisionPolicy } from "./actor.ts"
 import type { Random } from "./environment.ts"
 
 /** The default supervision policy. After ten restarts within a minute, the next failure escalates to the parent. */
@@ -10,7 +10,7 @@ export const defaultPolicy: SupervisionPolicy = {
 
 /** The state of a child that restart decisions depend on. */
 export interface SupervisedChild {
-  readonly restart: Restart
+  readonly restart: RestartType
   /** Consecutive restarts without a stable period between them. */
   readonly failures: number
   /** The monotonic time at which `start` succeeded. Undefined until then. */
@@ -75,7 +75,7 @@ export function onExit(
   return [{ ...supervisor, recentMs: counted }, effects]
 }
 
-function shouldRestart(restart: Restart, exit: Pick<Exit, "reason">): boolean {
+function shouldRestart(restart: RestartType, exit: Pick<Exit, "reason">): boolean {
   switch (restart) {
     case "permanent":
       return true

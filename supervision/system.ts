@@ -1,7 +1,7 @@
 import type { Ref } from "nact"
 import type { ChildSpec, Exit, Log } from "./actor.ts"
 import type { AskResult } from "./context.ts"
-import type { SystemCounters, TreeNode } from "./introspection.ts"
+import type { SystemCounters, ActorTreeNode } from "./introspection.ts"
 import type { DeadLetterReason } from "./counters.ts"
 import { type DeadLetter, ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
@@ -33,7 +33,7 @@ export interface System {
   send<M>(to: ActorRef<M>, message: M): void
   ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
   /** Returns the actor tree of all threads. An unresponsive thread appears as `unreachable`. */
-  snapshot(): Promise<TreeNode>
+  snapshot(): Promise<ActorTreeNode>
   /** Converts a reference for nact's `dispatch`, `query`, `stop` and `spawn`. */
   nactRef<M>(to: ActorRef<M>): Ref<M>
   /** Crashes the actor at `path`. Resolves to false if there is none. */

@@ -1,9 +1,9 @@
 import { Worker } from "node:worker_threads"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Exit, Restart, ThreadSpec } from "./actor.ts"
+import type { Exit, RestartType, ThreadSpec } from "./actor.ts"
 import { ActorCell, isPromise, type ResolvedChildSpec } from "./cell.ts"
 import { describeThrown } from "./describe.ts"
-import type { TreeNode } from "./introspection.ts"
+import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
@@ -24,7 +24,7 @@ export interface ModuleThread {
   readonly url: string
   /** The actor's configuration, or a promise of it. */
   readonly config: unknown
-  readonly restart: Restart
+  readonly restart: RestartType
   readonly shutdownMs: number
   readonly liveness: NonNullable<ThreadSpec<never>["liveness"]>
   readonly started: ResolvedChildSpec["started"]
@@ -87,7 +87,7 @@ class ThreadCell extends ActorCell {
     if (!this.#host.terminate(reason)) super.kill(reason)
   }
 
-  override async subtree(restarts: number, lastError: string | undefined): Promise<TreeNode> {
+  override async subtree(restarts: number, lastError: string | undefined): Promise<ActorTreeNode> {
     const inside = await this.#host.snapshot()
     const own = await super.subtree(restarts, lastError)
     if (inside === undefined) {
@@ -228,7 +228,7 @@ class ThreadHost {
     return true
   }
 
-  async snapshot(): Promise<TreeNode | undefined> {
+  async snapshot(): Promise<ActorTreeNode | undefined> {
     const { link } = this
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {

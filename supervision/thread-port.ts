@@ -1,6 +1,6 @@
 import type { Exit } from "./actor.ts"
 import type { ThreadCounters } from "./counters.ts"
-import type { TreeNode } from "./introspection.ts"
+import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime, ThreadLink } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Cancel } from "./environment.ts"
@@ -40,7 +40,7 @@ export interface ThreadPortOptions {
   readonly kernel: ActorRuntime
   post(batch: readonly ThreadEnvelope[]): void
   control(message: ThreadControl): void
-  snapshot(): Promise<TreeNode>
+  snapshot(): Promise<ActorTreeNode>
 }
 
 /** One end of the channel between a worker and its parent thread. The messages of one time slice are sent as one batch. */
@@ -85,8 +85,8 @@ export class ThreadPort implements ThreadLink {
   }
 
   /** Requests the other thread's actor tree. Resolves to undefined if the thread exits first. */
-  async snapshot(): Promise<TreeNode | undefined> {
-    return (await this.#request({ kind: "snapshot" })) as TreeNode | undefined
+  async snapshot(): Promise<ActorTreeNode | undefined> {
+    return (await this.#request({ kind: "snapshot" })) as ActorTreeNode | undefined
   }
 
   received(batch: readonly ThreadEnvelope[]): void {

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ActorCell, ResolvedChildSpec } from "./cell.ts"
-import type { TreeNode } from "./introspection.ts"
+import type { ActorTreeNode } from "./introspection.ts"
 import { defaultMailboxLimits } from "./mailbox.ts"
 
 /** Returns a snapshot of an actor and its descendants. */
@@ -8,8 +8,8 @@ export async function snapshotActor(
   cell: ActorCell,
   restarts: number,
   lastError: string | undefined,
-): Promise<TreeNode> {
-  const children: Promise<TreeNode>[] = []
+): Promise<ActorTreeNode> {
+  const children: Promise<ActorTreeNode>[] = []
   for (const child of cell.family?.members() ?? []) {
     const { spec, restarts, lastError } = child
     if (child.cell !== undefined) children.push(child.cell.subtree(restarts, lastError))
@@ -44,7 +44,7 @@ function restartingNode(
   spec: ResolvedChildSpec,
   restarts: number,
   lastError: string | undefined,
-): TreeNode {
+): ActorTreeNode {
   return omitUndefined({
     path: `${parent.location}/${spec.id}`,
     kind: spec.actor.kind,

@@ -7,7 +7,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
-  PoolDirectory,
+  PoolActorDirectory,
   PoolMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
@@ -18,8 +18,8 @@ import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 import type { ConfigMapStore } from "../../config/config-map-store.ts"
 import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { Reservations } from "../../decisions/allocation/reservations.ts"
-import { ProbeCoordinator } from "./probe-coordinator.ts"
-import type { RetentionSync } from "./retention-sync.ts"
+import { ConflictProbeCoordinator } from "./probe-coordinator.ts"
+import type { RetentionPersister } from "./retention-sync.ts"
 
 /** The allocator's settings, and the actors that it sends to. */
 export interface AllocatorConfig {
@@ -35,7 +35,7 @@ export interface AllocatorConfig {
   readonly probeStore?: ConfigMapStore
 }
 
-export interface PoolEntry {
+export interface PoolActorEntry {
   readonly pool: Pool
   readonly ref: ActorRef<PoolMessage>
   /** The running instance of the pool actor. Undefined until its first start. */
@@ -43,7 +43,7 @@ export interface PoolEntry {
   counters: PoolCounters | undefined
 }
 
-export interface ServiceEntry {
+export interface ServiceActorEntry {
   facts: ServiceFacts
   readonly ref: ActorRef<ServiceReconcileRequest>
   last: ServiceReconcileResult | undefined
@@ -64,13 +64,13 @@ interface RunningReconcile {
 
 export interface AllocatorState {
   readonly config: AllocatorConfig
-  readonly pools: Map<string, PoolEntry>
-  directory: PoolDirectory
+  readonly pools: Map<string, PoolActorEntry>
+  directory: PoolActorDirectory
   /** Every pool actor has started at least once. */
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
   readonly poolStatusesDue: Set<string>
-  readonly services: Map<ServiceKey, ServiceEntry>
+  readonly services: Map<ServiceKey, ServiceActorEntry>
   /** Services to requeue when an address, port or sharing key is released. */
   readonly waitingForRelease: Set<ServiceKey>
   /** The initial list of all watched resources is complete. */
@@ -88,8 +88,8 @@ export interface AllocatorState {
   readonly converging: ReconcileQueue
   readonly reservations: Reservations
   /** Keeps retained addresses in their ConfigMap. Undefined until the initial list is complete, and if retention is off. */
-  retentionSync: RetentionSync | undefined
-  readonly probes: ProbeCoordinator | undefined
+  retentionSync: RetentionPersister | undefined
+  readonly probes: ConflictProbeCoordinator | undefined
   /** Services that wait for the pool of their retained address. Defined only shortly after a pool was created. */
   waitingForPool: Set<ServiceKey> | undefined
   /** Services whose actor crashed during a reconcile, with the mode to repeat after its restart. */
@@ -116,7 +116,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     config,
     reservations,
     retentionSync: undefined,
-    probes: config.probeStore && new ProbeCoordinator(config.probeStore, reservations, context),
+    probes: config.probeStore && new ConflictProbeCoordinator(config.probeStore, reservations, context),
     waitingForPool: undefined,
     pools: new Map(),
     directory: { definitions: new Map(), refs: new Map(), exhausted: new Set() },
@@ -146,7 +146,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
 /** Sorts Services by descending number of addresses, then by key. If two have the same address, the first keeps it. */
 export const sortForAdoption = (
   services: Iterable<
-    readonly [ServiceKey, Pick<ServiceEntry, "facts"> & { readonly last: LastAssignment | undefined }]
+    readonly [ServiceKey, Pick<ServiceActorEntry, "facts"> & { readonly last: LastAssignment | undefined }]
   >,
 ): ServiceKey[] =>
   Array.from(services, ([key, { facts, last }]) => ({

@@ -15,8 +15,8 @@ import {
   onReconciled,
   exemptFromProbe,
 } from "./reconcile.ts"
-import { RetentionSync } from "./retention-sync.ts"
-import { findServiceUses } from "../../decisions/allocation/known-uses.ts"
+import { RetentionPersister } from "./retention-sync.ts"
+import { findAddressesInServices } from "../../decisions/allocation/known-uses.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
 type Message = AllocatorMessage | AllocatorInternalMessage
@@ -81,11 +81,11 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "pool-up": {
       const pool = state.pools.get(message.pool)
       if (pool === undefined) return
-      const again = pool.incarnation !== undefined
+      const isRestart = pool.incarnation !== undefined
       pool.incarnation = message.incarnation
       state.arePoolsUp = areAllPoolsUp(state)
       // A first start needs no resync, because the configuration change has already started one.
-      return again ? startResync(state, new Set([message.pool])) : undefined
+      return isRestart ? startResync(state, new Set([message.pool])) : undefined
     }
     case "pool-counters": {
       const pool = state.pools.get(message.pool)
@@ -138,7 +138,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
     .values()
     .some(({ facts }) => facts.conditions?.[addressAssignedConditionType] !== undefined)
   state.retentionSync =
-    config.retention && new RetentionSync(reservations.retention, config.retention.store, hasRunBefore, context)
+    config.retention && new RetentionPersister(reservations.retention, config.retention.store, hasRunBefore, context)
   startResync(state, "everything")
 }
 
@@ -181,9 +181,9 @@ function onServiceUpdated(
   context: AllocatorContext,
 ): void {
   const entry = state.services.get(key)
-  state.reservations.setKnownUses(key, service && findServiceUses(service, state.config.loadBalancerClass))
-  const ours = service !== undefined && (service.loadBalancerClass ?? "") === state.config.loadBalancerClass
-  if (!ours) return entry && onServiceDeleted(state, key, context)
+  state.reservations.setKnownUses(key, service && findAddressesInServices(service, state.config.loadBalancerClass))
+  const isManaged = service !== undefined && (service.loadBalancerClass ?? "") === state.config.loadBalancerClass
+  if (!isManaged) return entry && onServiceDeleted(state, key, context)
   if (entry !== undefined) {
     entry.facts = service
     entry.isDeleted = false

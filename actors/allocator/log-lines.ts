@@ -4,7 +4,7 @@ import {
   describeAllocationRefusal,
   describeAllocationReason,
 } from "../../decisions/allocation/reasons.ts"
-import type { EventDraft } from "../../decisions/allocation/outcome.ts"
+import type { PendingEvent } from "../../decisions/allocation/outcome.ts"
 
 export interface LogLine {
   readonly level: LogSeverity
@@ -15,7 +15,7 @@ export interface LogLine {
 /** Returns the log lines for a decision. Messages and keys match MetalLB's controller where it has them. */
 export function buildAllocationLogLines(
   reasons: readonly AllocationReason[],
-  events: readonly EventDraft[],
+  events: readonly PendingEvent[],
 ): readonly LogLine[] {
   return [...reasons.flatMap(linesOf), ...events.flatMap(deprecation)]
 }
@@ -109,7 +109,7 @@ const allocated = (message: string, fields: LogLine["fields"]): LogLine => ({
 })
 
 /** Returns the log line for a `deprecatedAnnotation` Event. */
-function deprecation({ reason, message }: EventDraft): readonly LogLine[] {
+function deprecation({ reason, message }: PendingEvent): readonly LogLine[] {
   if (reason !== "deprecatedAnnotation") return []
   const fields = { event: reason, annotation: message.split(" ").at(-1) }
   const text = "The used annotation is deprecated. Support might get removed in future versions"

@@ -10,7 +10,7 @@ import type { ApiMessage } from "../api.ts"
 import type { PoolResponse, PoolRequest, ServiceAssignment } from "../../decisions/allocation/allocation-table.ts"
 import type { PendingWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict, AllocationOutcome } from "../../decisions/allocation/outcome.ts"
-import type { Assignment, PoolCounters, SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
+import type { Assignment, PoolCounters, SharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { Context } from "../../supervision/actor.ts"
@@ -34,7 +34,7 @@ export type PoolMessage =
   /** Registers addresses that a Service already has. Accepted in every phase. */
   | {
       readonly kind: "adopt"
-      readonly terms: SharingTerms
+      readonly terms: SharingConstraints
       readonly addresses: readonly Ip[]
       readonly replyTo: ActorRef<PoolReply>
     }
@@ -52,7 +52,7 @@ export interface ServiceReconcileRequest {
   /** `adopt`: only register the existing addresses. `converge`: make a decision and apply it. */
   readonly mode: "adopt" | "converge"
   readonly service: ServiceFacts
-  readonly pools: PoolDirectory
+  readonly pools: PoolActorDirectory
   readonly hints: AllocationHints
   /** This is the Service's first reconcile, so no pool holds an address for it. */
   readonly isFirst: boolean
@@ -60,7 +60,7 @@ export interface ServiceReconcileRequest {
 }
 
 /** The active pools. Replaced when they change or become exhausted. */
-export interface PoolDirectory {
+export interface PoolActorDirectory {
   readonly definitions: ReadonlyMap<string, Pool>
   readonly refs: ReadonlyMap<string, ActorRef<PoolMessage>>
   /** Pools that were full at the last request and have released no address since. */

@@ -7,7 +7,7 @@ import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
 import { poolActor } from "./pool.ts"
 import { startResync } from "./reconcile.ts"
-import { findConfigurationUses } from "../../decisions/allocation/known-uses.ts"
+import { findAddressesInConfiguration } from "../../decisions/allocation/known-uses.ts"
 import { hasProbeAnnotation } from "../../config/pools.ts"
 
 /**
@@ -22,7 +22,7 @@ export function applyPoolConfiguration(
   facts: ConfigurationFacts,
   context: AllocatorContext,
 ): void {
-  state.reservations.setKnownUses("configuration", findConfigurationUses(facts))
+  state.reservations.setKnownUses("configuration", findAddressesInConfiguration(facts))
   if (facts.pools.some(hasProbeAnnotation)) state.probes?.configure(facts)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
   const compiled = compileConfiguration(selectAllocationFacts(facts), { namespace: state.config.namespace })

@@ -21,14 +21,14 @@ const validForMs = { free: 10_000, conflict: 60_000 } as const
 const maxResults = 4_096
 
 /** A probe that has ended, with the Services to reconcile again. `mac` is that of the host that answered. */
-export interface FinishedProbe {
+export interface FinishedConflictProbe {
   readonly address: Ip
   readonly services: readonly ServiceKey[]
   readonly mac?: string
 }
 
 /** The allocator's side of `troupe.dev/probe-before-assign`. Has speakers probe one address at a time. */
-export class ProbeCoordinator {
+export class ConflictProbeCoordinator {
   readonly counts = { free: 0, conflict: 0, timeout: 0 }
   readonly #store: ConfigMapStore
   readonly #reservations: Reservations
@@ -103,7 +103,7 @@ export class ProbeCoordinator {
   }
 
   /** Evaluates the ConfigMap's new content, or with `timeout` its last one. Returns undefined if no probe has ended. */
-  evaluate(data: ConfigMapData | "timeout"): FinishedProbe | undefined {
+  evaluate(data: ConfigMapData | "timeout"): FinishedConflictProbe | undefined {
     if (data !== "timeout") this.#data = data
     const request = this.#request
     if (request === undefined) return undefined
@@ -130,7 +130,7 @@ export class ProbeCoordinator {
   }
 
   /** Ends a probe. If no speaker could run it (no status), all waiting Services proceed, so that their timeouts do not add up. */
-  #finish({ address }: AddressProbeRequest, status: ProbeStatus | undefined): FinishedProbe {
+  #finish({ address }: AddressProbeRequest, status: ProbeStatus | undefined): FinishedConflictProbe {
     this.#request = undefined
     this.#context.timers.cancel("probe")
     this.counts[status?.kind ?? "timeout"]++

@@ -1,6 +1,6 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { WorkResult } from "../../common/work-meter.ts"
-import { type AllocatorState, enqueueService, sortForAdoption, type ServiceEntry } from "./allocator-state.ts"
+import { type AllocatorState, enqueueService, sortForAdoption, type ServiceActorEntry } from "./allocator-state.ts"
 import { invalidateExhaustedPools, cacheExhaustedPools } from "./exhausted.ts"
 import type {
   AllocatorInternalMessage,
@@ -100,13 +100,13 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
 }
 
 /** Lets the addresses that a Service may release now be assigned again without a probe. */
-export function exemptFromProbe({ probes, directory }: AllocatorState, { last }: ServiceEntry): void {
+export function exemptFromProbe({ probes, directory }: AllocatorState, { last }: ServiceActorEntry): void {
   for (const [pool, addresses] of last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
 }
 
 /** Brings the pools' reservations up to date, and returns the hints for the Service's decision. */
-function prepareDecision(state: AllocatorState, entry: ServiceEntry, context: AllocatorContext): AllocationHints {
+function prepareDecision(state: AllocatorState, entry: ServiceActorEntry, context: AllocatorContext): AllocationHints {
   const { reservations, probes } = state
   const { facts } = entry
   state.deciding.begin(facts.key)
@@ -184,7 +184,7 @@ export function onReconciled(
 
 function recordVerdict(
   state: AllocatorState,
-  entry: ServiceEntry,
+  entry: ServiceActorEntry,
   { decision, reasons }: AllocationVerdict,
   context: AllocatorContext,
 ): void {

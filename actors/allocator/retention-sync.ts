@@ -1,5 +1,5 @@
 import { formatDuration } from "../../common/duration.ts"
-import { formatRecords, parseRecords, retentionConfigMap } from "../../config/address-records.ts"
+import { formatAddressRecords, parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
 import type { RetentionTable } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
@@ -17,7 +17,7 @@ const fields = { op: "addressRetention", configMap: retentionConfigMap }
  * Keeps a `RetentionTable` and its ConfigMap in sync for the allocator. Writes are batched and conditional on the
  * resource version, and changes by other writers are merged. No failure stops allocation.
  */
-export class RetentionSync {
+export class RetentionPersister {
   /** True once the stored records were read, or reading them has failed repeatedly. */
   isLoaded = false
   /** Number of failed requests, and of times that the ConfigMap was found missing or damaged. */
@@ -101,10 +101,10 @@ export class RetentionSync {
 
   #merge(stored: StoredConfigMap | undefined, nowMs: number): void {
     const text = stored?.data["assignments"]
-    const { records, invalidLines } = parseRecords(text ?? "")
+    const { records, invalidLines } = parseAddressRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
     // A line that is missing from damaged data was not deleted on purpose.
-    const base = [...parseRecords(this.#storedText).records].filter(([key]) => isIntact || records.has(key))
+    const base = [...parseAddressRecords(this.#storedText).records].filter(([key]) => isIntact || records.has(key))
     this.#table.merge(new Map(base), records, nowMs)
     if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
       this.errors++
@@ -124,7 +124,7 @@ export class RetentionSync {
     table.prune(this.#context.environment.clock.wallMs())
     const { revision, retentionMs } = table
     if (!this.#canWrite || revision === this.#savedRevision) return
-    const data = { retention: formatDuration(retentionMs), assignments: formatRecords(table.records) }
+    const data = { retention: formatDuration(retentionMs), assignments: formatAddressRecords(table.records) }
     const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
     if (retention !== data.retention || assignments !== data.assignments) {
       const result = await this.#store.apply(data, this.#stored?.resourceVersion)

@@ -3,14 +3,14 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocationInputs, PoolExchange, HistoryCommand } from "../history/messages.ts"
+import type { AllocationInputs, PoolRequestRecord, HistoryCommand } from "../history/messages.ts"
 import {
   type AllocationRequest,
   type PoolResponse,
   applyGrant,
   type ServiceAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
-import { converge, releasesAddress } from "../../decisions/allocation/decide.ts"
+import { reconcileAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
 import { findCachedRefusal } from "./exhausted.ts"
 import { getStackFamily } from "../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "./log-lines.ts"
@@ -24,7 +24,7 @@ import {
 } from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternalMessage,
-  PoolDirectory,
+  PoolActorDirectory,
   PoolMessage,
   PoolReply,
   ServiceReconcileRequest,
@@ -33,7 +33,7 @@ import type {
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { Assignment } from "../../decisions/allocation/pool-allocator.ts"
-import { getSharingTerms } from "../../decisions/allocation/request.ts"
+import { getSharingConstraints } from "../../decisions/allocation/request.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
 
 /** Pools and the writer reply from memory, so a timeout indicates a failure. */
@@ -158,7 +158,7 @@ async function adopt(
 export function readAssignment(service: ServiceFacts): Assignment | undefined {
   const ingress = getIngressIps(service)
   if (service.type !== "LoadBalancer" || !getStackFamily(ingress).ok) return undefined
-  return { terms: getSharingTerms(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
+  return { terms: getSharingConstraints(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
 }
 
 /** Runs the allocation decision against the pool actors and applies the verdict. */
@@ -168,8 +168,8 @@ async function decideAndApply(
   { pools, hints }: ServiceReconcileRequest,
   context: Self,
 ): Promise<Reconciled> {
-  const steps = converge(observed.effective, pools.definitions, hints)
-  const exchanges: PoolExchange[] = []
+  const steps = reconcileAllocation(observed.effective, pools.definitions, hints)
+  const exchanges: PoolRequestRecord[] = []
   let now = state
   let step = steps.next()
   while (step.done !== true) {
@@ -198,7 +198,7 @@ async function decideAndApply(
 const cachedResponse = (
   { isCertain, assignment }: ServiceState,
   request: AllocationRequest,
-  { exhausted }: PoolDirectory,
+  { exhausted }: PoolActorDirectory,
 ) =>
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
     ? findCachedRefusal(exhausted, request)
@@ -212,7 +212,7 @@ const mayHaveReleased = (before: ServiceState, now: ServiceState): boolean =>
 async function sendRequest(
   state: ServiceState,
   request: AllocationRequest,
-  pools: PoolDirectory,
+  pools: PoolActorDirectory,
   context: Self,
 ): Promise<{ readonly state: ServiceState; readonly response: PoolResponse } | undefined> {
   if (request.kind === "release")
@@ -235,7 +235,7 @@ async function sendRequest(
 function replaceAssignment(
   state: ServiceState,
   next: ServiceAssignment | undefined,
-  pools: PoolDirectory,
+  pools: PoolActorDirectory,
   context: Self,
 ): ServiceState {
   const { key, assignment, isCertain } = state
@@ -302,7 +302,7 @@ const statusOverwritten = (manager: string) =>
     message: `Another program (field manager ${quoteText(manager)}) overwrote status.loadBalancer. Disable it, or separate the two with spec.loadBalancerClass.`,
   }) as const
 
-function refOf({ refs }: PoolDirectory, name: string) {
+function refOf({ refs }: PoolActorDirectory, name: string) {
   const found = refs.get(name)
   if (found === undefined) throw new Error(`a decision requested the unknown pool ${name}`)
   return found

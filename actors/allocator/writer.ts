@@ -34,7 +34,7 @@ interface Entry extends PendingWrite {
   /** The latest decision made while a write was in flight. */
   readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
   /** The entry is dropped when the write in flight completes. */
-  readonly settled: boolean
+  readonly isSettled: boolean
   readonly failures: number
 }
 
@@ -68,7 +68,7 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
         break
       case "settled": {
         const entry = entries.get(message.key)
-        if (entry?.phase === "in-flight") entries.set(message.key, { ...withoutNext(entry), settled: true })
+        if (entry?.phase === "in-flight") entries.set(message.key, { ...withoutNext(entry), isSettled: true })
         else forget(state, message.key, context)
         break
       }
@@ -117,7 +117,7 @@ function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredS
     else makeReady(state, service.key, createEntry(service, desired))
     return
   }
-  const current = { ...entry, settled: false }
+  const current = { ...entry, isSettled: false }
   const stale = entry.basedOn.includes(service.resourceVersion)
   if (stale && isSameStatus(entry.next?.desired ?? entry.desired, desired)) entries.set(service.key, current)
   else if (entry.phase === "in-flight") entries.set(service.key, { ...current, next: { service, desired } })
@@ -135,7 +135,7 @@ const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entr
   baseIngresses: [getIngressIps(service)],
   written: false,
   phase: "ready",
-  settled: false,
+  isSettled: false,
   failures: 0,
 })
 
@@ -145,7 +145,7 @@ function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServic
   const { next: _next, ...rest } = entry
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = withAttempted(entry)
-  return { ...rest, service, desired, basedOn, baseIngresses, written: false, phase: "ready", settled: false }
+  return { ...rest, service, desired, basedOn, baseIngresses, written: false, phase: "ready", isSettled: false }
 }
 
 /** Returns the latest desired status, which may be queued behind a write in flight. */
@@ -217,7 +217,7 @@ function onWriteCompleted(state: WriterState, key: ServiceKey, outcome: WriteOut
     })
 
   if (outcome.kind === "gone" && next === undefined) return forget(state, key, context)
-  if (entry.settled && next === undefined) return forget(state, key, context)
+  if (entry.isSettled && next === undefined) return forget(state, key, context)
   const after: Entry =
     outcome.kind === "written"
       ? { ...entry, phase: "written", written: true, resourceVersion: outcome.resourceVersion, failures: 0 }

@@ -8,12 +8,12 @@ import { parseIp } from "../../protocols/ip.ts"
 import type { ApiMessage } from "../api.ts"
 import type { Layer2Event, Layer2Report } from "../layer2/messages.ts"
 import { collectServiceDetails } from "./service-details.ts"
-import { logConfigurationVerdict, applyResources, withResources } from "./configuration.ts"
+import { logConfigurationVerdict, applyConfigurationResources, withConfigurationResources } from "./configuration.ts"
 import { computeDrainStatus } from "./drain-status.ts"
 import { listServicesToDecide, recordDrainDecision, recordHandOverEnd } from "./drain.ts"
 import {
   decideAllServices,
-  onDecided,
+  onServiceDecided,
   decideOneService,
   evaluateQueuedServices,
   refreshClusterView,
@@ -23,22 +23,28 @@ import {
 import { collectAnnouncements, storeEndpoints, withNode, pruneDeletedObjects } from "./facts.ts"
 import { describeJoinBlocker } from "./joining.ts"
 import { recordOwnershipChange, withLayer2Report } from "./layer2-table.ts"
-import { receiveMembers, type Membership, acceptMembers, withContestedAddresses, withMembership } from "./members.ts"
+import {
+  receiveMembers,
+  type GossipMembership,
+  acceptMembers,
+  withContestedAddresses,
+  withMembership,
+} from "./members.ts"
 import { type AnnouncerState, initialAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
 import { takeoverClaimDelayMs } from "./sticky-claims.ts"
 import {
-  updateClaims,
+  updateStickyClaims,
   flushPublications,
   scheduleFlush,
-  publishDrain,
+  publishDrainState,
   publishNodeMeta,
   subscribeToLayer2,
   publishNetworkState,
   reportServices,
   resendDesiredState,
   getPublishInputs,
-  resendTable,
+  resendLayer2Table,
   publishToWitness,
   onThreadStarted,
   publishTopics,
@@ -97,7 +103,7 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
       if (state.view === before.view) scheduleFlush(state, context)
     }
   }
-  if (state.drain.waitingFor?.size === 0) publishDrain(state, context)
+  if (state.drain.waitingFor?.size === 0) publishDrainState(state, context)
   else if (!isChanged) return
   publishNodeMeta(state, context)
   publishNetworkState(state, context)
@@ -117,12 +123,14 @@ function onEndpoints(
   const { service } = facts.records.get(key) ?? {}
   const mayWait =
     facts.synced && view?.hasFailoverRanks === true && service !== undefined && hasLocalTrafficPolicy(service)
-  const before = { counted: facts.endpoints.get(key), young: facts.young.get(key) }
+  const before = { counted: facts.endpoints.get(key), stabilizing: facts.stabilizing.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
-  const { counted, young } = mayWait ? selectStableEndpoints(all, before, nowMs) : { counted: all, young: undefined }
-  setOrDelete(facts.young, key, young)
-  if (young !== undefined)
-    context.timers.set(`endpoints:${key}`, Math.ceil(young.dueMs - nowMs), { kind: "endpoints-due", key })
+  const { counted, stabilizing } = mayWait
+    ? selectStableEndpoints(all, before, nowMs)
+    : { counted: all, stabilizing: undefined }
+  setOrDelete(facts.stabilizing, key, stabilizing)
+  if (stabilizing !== undefined)
+    context.timers.set(`endpoints:${key}`, Math.ceil(stabilizing.dueMs - nowMs), { kind: "endpoints-due", key })
   storeEndpoints(facts, key, counted)
   decideOneService(state, key, context)
 }
@@ -137,8 +145,8 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       facts.updates++
       return onEndpoints(state, message.key, message.endpoints, context)
     case "endpoints-due": {
-      const young = facts.young.get(message.key)
-      if (young !== undefined) onEndpoints(state, message.key, young.all, context)
+      const stabilizing = facts.stabilizing.get(message.key)
+      if (stabilizing !== undefined) onEndpoints(state, message.key, stabilizing.all, context)
       return
     }
     case "node":
@@ -147,7 +155,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       return
     case "configuration":
       facts.updates++
-      state.configuration = withResources(state.configuration, message.facts)
+      state.configuration = withConfigurationResources(state.configuration, message.facts)
       if (facts.synced) configure(state, context)
       return
     case "speaker-pods":
@@ -188,7 +196,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       state.pending.reportDeadlineMs = undefined
       return reportServices(state, context)
     case "claims-due":
-      return updateClaims(state, context)
+      return updateStickyClaims(state, context)
     case "thread-started":
       return onThreadStarted(state, message.thread, context)
     case "peers-started":
@@ -208,7 +216,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     }
     case "restore":
       if (message.saved !== undefined && !state.layer2.table.isPublished) state.layer2.table.restore(message.saved)
-      if (state.layer2.waits) resendTable(state, context)
+      if (state.layer2.isWaiting) resendLayer2Table(state, context)
       return
     case "service-started":
       if (onServiceStarted(state, message.key, context)) scheduleFlush(state, context)
@@ -218,7 +226,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (!evaluateQueuedServices(state, context)) scheduleFlush(state, context)
       return
     case "decided":
-      onDecided(state, message, context)
+      onServiceDecided(state, message, context)
       recordDrainDecision(drain, message)
       return scheduleFlush(state, context)
     case "flush":
@@ -279,7 +287,7 @@ function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): v
   const { config, configuration, facts } = state
   if (configuration.facts === undefined) return
   const { nodeName } = config
-  const { next, verdict } = applyResources(
+  const { next, verdict } = applyConfigurationResources(
     configuration,
     configuration.facts,
     config,
@@ -341,7 +349,7 @@ function scheduleAcceptMembers({ members, config }: AnnouncerState, context: Con
   if (members.joined !== undefined) context.timers.set("settle", config.settleMs, { kind: "settle" })
 }
 
-function onMembership(state: AnnouncerState, membership: Membership, context: Context<AnnouncerMessage>): void {
+function onMembership(state: AnnouncerState, membership: GossipMembership, context: Context<AnnouncerMessage>): void {
   const { members, facts, config } = state
   state.members = withMembership(members, membership, facts.nodes, config.nodeName)
   if (membership.settled) context.timers.cancel("settle")
@@ -369,7 +377,7 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
 function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: Context<AnnouncerMessage>): void {
   const known = state.layer2.report
   state.layer2 = withLayer2Report(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateClaims(state, context)
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateStickyClaims(state, context)
   publishToWitness(state, context)
 }
 

@@ -1,5 +1,5 @@
 import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
-import { selectsAny } from "../../config/selector.ts"
+import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
@@ -25,7 +25,7 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): CountB
     snapshot.peers.some(
       (peer) =>
         (advertisement.peers.length === 0 || advertisement.peers.includes(peer.name)) &&
-        selectsAny(peer.nodeSelectors, labels),
+        isEmptyOrMatchesAny(peer.nodeSelectors, labels),
     )
   /** Services that have the same pool and the same advertisements also have the same nodes. */
   const known = new Map<string, ReadonlySet<string>>()
@@ -33,7 +33,7 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): CountB
     const advertisements = poolName
       .split(",")
       .flatMap((name) => snapshot.pools.get(name)?.bgpAdvertisements ?? [])
-      .filter(({ serviceSelectors }) => selectsAny(serviceSelectors, service.labels))
+      .filter(({ serviceSelectors }) => isEmptyOrMatchesAny(serviceSelectors, service.labels))
     const key = [poolName, ...advertisements.map(({ name }) => name)].join(" ")
     const announcing =
       known.get(key) ??

@@ -97,14 +97,17 @@ export const formatConfigurationError = ({ object, field, text }: ValidationErro
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
 
 /** Stores newer resources without activating them. */
-export function withResources(configuration: SpeakerConfiguration, facts: ConfigurationFacts): SpeakerConfiguration {
+export function withConfigurationResources(
+  configuration: SpeakerConfiguration,
+  facts: ConfigurationFacts,
+): SpeakerConfiguration {
   const names = new Set(facts.peers.map(({ name }) => name))
   const isSame = names.symmetricDifference(configuration.peerNames).size === 0
   return { ...configuration, facts, peerNames: isSame ? configuration.peerNames : names }
 }
 
 /** Activates the resources if they are acceptable. Returns the new state and the verdict. */
-export function applyResources(
+export function applyConfigurationResources(
   configuration: SpeakerConfiguration,
   facts: ConfigurationFacts,
   at: { readonly nodeName: string; readonly mode?: BgpMode },

@@ -78,16 +78,16 @@ function layer2Status(
 ): DrainedService | undefined {
   const { nodeName } = view
   const ips = now.layer2Ips ?? now.ips
-  const isHere = announcement?.layer2 !== undefined
+  const isAnnouncedLocally = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
   const isDrained = findIneligibleReason(view, nodeName) !== undefined
   const leader = then.layer2.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
   const to = leader === nodeName ? undefined : leader
-  const wasHere = ips.some(wasOwn) && (isDrained || !isDone)
-  const nobody = to === undefined && !isHere && isOnlyDrained(now.layer2, nodeName)
-  if (!isHere && !wasHere && !nobody) return undefined
+  const wasAnnouncedLocally = ips.some(wasOwn) && (isDrained || !isDone)
+  const isUnannounced = to === undefined && !isAnnouncedLocally && isOnlyDrained(now.layer2, nodeName)
+  if (!isAnnouncedLocally && !wasAnnouncedLocally && !isUnannounced) return undefined
   const localState = isDrained ? "retained" : "announced"
-  const state = isHere ? localState : nobody ? "unannounced" : isDone ? "moved" : "handing-over"
+  const state = isAnnouncedLocally ? localState : isUnannounced ? "unannounced" : isDone ? "moved" : "handing-over"
   return { service: service.key, protocol: "layer2", ips, state, ...(to && { to }), isOnlyCandidate: to === undefined }
 }
 
@@ -96,11 +96,11 @@ function bgpStatus(
   { service, announcement, now }: CurrentDecision,
   view: ClusterView,
 ): DrainedService | undefined {
-  const isHere = announcement?.bgp !== undefined
+  const isAnnouncedLocally = announcement?.bgp !== undefined
   const dropped = now.bgp.reasons.some(
     (reason) => reason.rule === "node-ineligible" && isTroupeOnlyReason(reason.reason),
   )
-  if (!isHere && !dropped) return undefined
+  if (!isAnnouncedLocally && !dropped) return undefined
   const pool = findServicePool(now.ips, view.snapshot, service.labels)
   const { speakers, nodes, nodeName } = view
   const others = [...(speakers === "off" || speakers === "unknown" ? nodes.keys() : speakers)]
@@ -111,6 +111,6 @@ function bgpStatus(
       decideBgp(service, now.ips, pool, endpoints.get(service.key), { ...view, nodeName: other }).decision.kind ===
         "announce",
   )
-  const state = isHere ? "announced" : isOnlyCandidate ? "unannounced" : "moved"
+  const state = isAnnouncedLocally ? "announced" : isOnlyCandidate ? "unannounced" : "moved"
   return { service: service.key, protocol: "bgp", ips: now.ips, state, isOnlyCandidate }
 }

@@ -1,4 +1,4 @@
-import { drainVersion } from "../../cluster/node-meta.ts"
+import { minDrainMetaVersion } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -6,7 +6,7 @@ import type { Layer2Address, Layer2Event } from "../layer2/messages.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ShutdownPlan } from "./drain-messages.ts"
 import type { ServiceRecords } from "./facts.ts"
-import type { Layer2Publication } from "./layer2-table.ts"
+import type { Layer2TableState } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
 import type { DecisionResult } from "./service.ts"
 
@@ -61,7 +61,7 @@ export function recordDrainDecision(
 }
 
 /** Summarizes which Services other nodes take over at shutdown. */
-export function planShutdown(records: ServiceRecords, { table }: Layer2Publication): ShutdownPlan {
+export function planShutdown(records: ServiceRecords, { table }: Layer2TableState): ShutdownPlan {
   let followed = 0
   const withoutSuccessor: ServiceKey[] = []
   for (const [key, { decided }] of records) {
@@ -98,7 +98,7 @@ export function recordHandOverEnd({ handingOver, handOvers }: DrainState, { even
 /** Returns true while this node still answers for an address whose leader is another node. */
 export const isHandingOver = (
   { handingOver }: DrainState,
-  { report }: Layer2Publication,
+  { report }: Layer2TableState,
   ip: string,
   nowMs: number,
 ): boolean =>
@@ -116,7 +116,7 @@ export function findDrainedNodes(
   for (const { name, state, nodeMeta } of byName.values()) {
     if (name === nodeName || (state !== "alive" && state !== "suspect")) continue
     if (nodeMeta?.drained === true) drained.add(name)
-    if (nodeMeta === undefined || nodeMeta.version < drainVersion) withoutDrainSupport.add(name)
+    if (nodeMeta === undefined || nodeMeta.version < minDrainMetaVersion) withoutDrainSupport.add(name)
   }
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,

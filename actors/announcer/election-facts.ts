@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { policiesVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import { minPoliciesMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import {
@@ -14,18 +14,23 @@ import {
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type ElectionFacts, buildElectionFacts } from "../../decisions/announcement/policies.ts"
 import { resolveServiceAddresses } from "../../decisions/announcement/service.ts"
-import { noSpread, type Spread, type SpreadEntry, distributeAddresses } from "../../decisions/announcement/spread.ts"
+import {
+  noSpread,
+  type SpreadAssignment,
+  type SpreadEntry,
+  distributeAddresses,
+} from "../../decisions/announcement/spread.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 import { type KnownMembers, decideLiveness } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the policy `spread`. */
-export interface SpreadState {
+export interface SpreadPolicyState {
   readonly entries: readonly SpreadEntry[]
-  readonly spread: Spread
+  readonly spread: SpreadAssignment
 }
 
-export const initialSpreadState: SpreadState = { entries: [], spread: noSpread }
+export const initialSpreadState: SpreadPolicyState = { entries: [], spread: noSpread }
 
 /**
  * Collects the facts for election policies. Policies are active only if all live speakers support them, because any
@@ -35,14 +40,14 @@ export function collectElectionFacts(
   config: AnnouncerConfig,
   snapshot: Snapshot,
   members: KnownMembers,
-  { spread }: SpreadState,
+  { spread }: SpreadPolicyState,
 ): ElectionFacts | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, NodeMeta>()
   for (const { name, state: is, nodeMeta } of members.byName.values()) {
     const isAlive = is === "alive" || is === "suspect"
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
-    if (!isAlive || (nodeMeta !== undefined && nodeMeta.version >= policiesVersion)) continue
+    if (!isAlive || (nodeMeta !== undefined && nodeMeta.version >= minPoliciesMetaVersion)) continue
     const problem = nodeMeta === undefined ? "is not a Troupe speaker" : "does not support election policies"
     return { kind: "off", reason: `${name} ${problem}` }
   }
@@ -58,7 +63,7 @@ const usesPolicy = ({ pools }: Snapshot, which: (policy: string) => boolean): bo
  * Redistributes the addresses with the policy `spread` if they or their nodes changed. An unchanged result keeps its
  * identity.
  */
-export function updateSpread(before: SpreadState, facts: AnnouncerFacts, view: ClusterView): SpreadState {
+export function updateSpread(before: SpreadPolicyState, facts: AnnouncerFacts, view: ClusterView): SpreadPolicyState {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? entriesOf(facts, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before

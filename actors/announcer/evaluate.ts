@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { selectsAny } from "../../config/selector.ts"
+import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import { takeAll } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -26,7 +26,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // Speakers without drain support are relevant only during a drain.
-  const matters = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
+  const isRelevant = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
   return omitUndefined({
     nodeName: config.nodeName,
     snapshot,
@@ -51,7 +51,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     election: collectElectionFacts(config, snapshot, members, spreading),
     downLinks: decideLiveness(config, members) === "on" ? collectDownLinks(members) : undefined,
     drained,
-    withoutDrainSupport: matters ? withoutDrainSupport : undefined,
+    withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
     leaving: drain.leaving || undefined,
   })
 }
@@ -76,7 +76,7 @@ function nodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet
   const selectors = configuration.facts?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
   if (selectors.length === 0 || selectors.some((selector) => selector.length === 0)) return undefined
   const all = selectors.flat()
-  return new Set(facts.nodes.values().flatMap(({ name, labels }) => (selectsAny(all, labels) ? [] : [name])))
+  return new Set(facts.nodes.values().flatMap(({ name, labels }) => (isEmptyOrMatchesAny(all, labels) ? [] : [name])))
 }
 
 /** Rebuilds the view, and queues the Services that its changes affect. */
@@ -261,7 +261,7 @@ export function onServiceStarted(state: AnnouncerState, key: ServiceKey, context
 }
 
 /** Stores a decision, and marks the addresses and prefixes that it may have changed. */
-export function onDecided(
+export function onServiceDecided(
   { config, facts, pending }: AnnouncerState,
   message: DecisionResult,
   context: Context<AnnouncerMessage>,

@@ -22,7 +22,7 @@ export interface AnnouncerFacts {
   /** The endpoints that elections use, by Service. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
-  readonly young: Map<ServiceKey, StabilizingEndpoints>
+  readonly stabilizing: Map<ServiceKey, StabilizingEndpoints>
   /**
    * The Services whose endpoints the current API actor has sent. All other endpoints are removed after its initial
    * list.
@@ -59,7 +59,7 @@ export const initialAnnouncerFacts = (): AnnouncerFacts => ({
   byAddress: new NameIndex(),
   byPrefix: new NameIndex(),
   endpoints: new Map(),
-  young: new Map(),
+  stabilizing: new Map(),
   listedEndpoints: new Set(),
   nodes: new Map(),
   synced: false,
@@ -93,8 +93,8 @@ export function withNode(facts: AnnouncerFacts, name: string, node: NodeFacts | 
 
 /** Marks the facts as synced, and removes the Nodes and endpoints that the initial list did not contain. */
 export function pruneDeletedObjects(facts: AnnouncerFacts, received: ApiMessage & { kind: "synced" }): AnnouncerFacts {
-  const { endpoints, young, listedEndpoints } = facts
-  for (const known of [endpoints, young])
+  const { endpoints, stabilizing, listedEndpoints } = facts
+  for (const known of [endpoints, stabilizing])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
   const nodes = new Map(facts.nodes.entries().filter(([name]) => received.nodes.has(name)))
   return { ...facts, nodes, synced: true }

@@ -6,17 +6,17 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { DesiredState } from "../../supervision/desired-state.ts"
 import { mergeFrameReports } from "../layer2/counts.ts"
-import type { Layer2Address, Layer2Event, Layer2Header, Layer2Report } from "../layer2/messages.ts"
+import type { Layer2Address, Layer2Event, Layer2TableHeader, Layer2Report } from "../layer2/messages.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 import { type KnownMembers, decideLiveness, toSegmentMemberState } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The desired state of the layer 2 thread, and its last report. */
-export interface Layer2Publication {
+export interface Layer2TableState {
   /** The address table. Until it is published, it holds the previous announcer's table, which the thread still uses. */
-  readonly table: DesiredState<Layer2Header, Ip, Layer2Address>
+  readonly table: DesiredState<Layer2TableHeader, Ip, Layer2Address>
   /** True if the thread started before there was a table. */
-  readonly waits: boolean
+  readonly isWaiting: boolean
   readonly report: Layer2Report | undefined
   /** The time of each take-over that no report lists yet. Changed in place. */
   readonly taken: Map<Ip, number>
@@ -24,9 +24,9 @@ export interface Layer2Publication {
   readonly yielded: Map<Ip, number>
 }
 
-export const initialLayer2Publication = (table: Layer2Publication["table"]): Layer2Publication => ({
+export const initialLayer2Publication = (table: Layer2TableState["table"]): Layer2TableState => ({
   table,
-  waits: false,
+  isWaiting: false,
   report: undefined,
   taken: new Map(),
   yielded: new Map(),
@@ -39,7 +39,7 @@ const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
 /** Stores a report, and drops the expired take-overs and yields. */
-export function withLayer2Report(layer2: Layer2Publication, report: Layer2Report, nowMs: number): Layer2Publication {
+export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report, nowMs: number): Layer2TableState {
   const recent = (noted: ReadonlyMap<Ip, number>) => new Map([...noted].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
@@ -51,7 +51,7 @@ export function withLayer2Report(layer2: Layer2Publication, report: Layer2Report
 
 /** Records a take-over or yield. The thread's report follows up to one second later. */
 export function recordOwnershipChange(
-  { taken, yielded }: Layer2Publication,
+  { taken, yielded }: Layer2TableState,
   { event }: Layer2Event,
   nowMs: number,
 ): void {
@@ -64,7 +64,7 @@ export function recordOwnershipChange(
 }
 
 /** Returns predicates for the addresses that this node has taken over or yielded. */
-export function findOwnershipChanges({ report, taken, yielded }: Layer2Publication, nowMs: number) {
+export function findOwnershipChanges({ report, taken, yielded }: Layer2TableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
@@ -135,7 +135,7 @@ export function buildTableHeader(
   config: AnnouncerConfig,
   byName: KnownMembers["byName"],
   { snapshot }: ClusterView,
-): Layer2Header {
+): Layer2TableHeader {
   const { nodeName: self, livenessConfig, gossip } = config
   if (livenessConfig === undefined) return {}
   if (gossip === undefined) return { livenessConfig: { self, liveness: false, conflictPolicy: "defend", members: [] } }
@@ -155,7 +155,7 @@ export function buildTableHeader(
 }
 
 /** Returns the addresses that this node took over from failed nodes. */
-export const listTakenOverAddresses = ({ taken, report }: Layer2Publication): ReadonlySet<Ip> =>
+export const listTakenOverAddresses = ({ taken, report }: Layer2TableState): ReadonlySet<Ip> =>
   new Set([...taken.keys(), ...(report?.liveness?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 
 function toLivenessMember(member: Member): WireMember[] {

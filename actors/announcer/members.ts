@@ -12,7 +12,7 @@ export interface KnownMembers {
   readonly speakerAddresses: readonly string[] | undefined
   /** The addresses last sent to gossip. Undefined before the first join. */
   readonly joined: readonly string[] | undefined
-  readonly membership: Membership
+  readonly membership: GossipMembership
   /** The last known state of each member. A dead member is kept while its Node exists. */
   readonly byName: ReadonlyMap<string, Member>
   /** The time of the last push/pull request, by member. */
@@ -23,7 +23,7 @@ export interface KnownMembers {
  * The member list that elections use. After a start, gossip knows only this node, which would then lead every address.
  * So elections keep the previous list until gossip has found all speaker Pods, or until a time-out.
  */
-export interface Membership {
+export interface GossipMembership {
   /** The live speakers that elections count. */
   readonly speakers: ReadonlySet<string> | "unknown"
   /** The newest list from gossip, accepted or not. Undefined if gossip has not reported since it started. */
@@ -31,7 +31,7 @@ export interface Membership {
   readonly settled: boolean
 }
 
-export const initialMembership: Membership = { speakers: "unknown", settled: false }
+export const initialMembership: GossipMembership = { speakers: "unknown", settled: false }
 
 export const initialMembers: KnownMembers = {
   speakerAddresses: undefined,
@@ -42,24 +42,24 @@ export const initialMembers: KnownMembers = {
 }
 
 /** Restarts the start-up wait after a restart of the gossip thread. */
-export const restartMembership = ({ speakers }: Membership): Membership => ({ speakers, settled: false })
+export const restartMembership = ({ speakers }: GossipMembership): GossipMembership => ({ speakers, settled: false })
 
 /**
  * Stores a member list, and accepts it if it is complete or the start-up wait is over. `speakerAddresses` is undefined
  * until the Pods are listed.
  */
 export function receiveMembers(
-  membership: Membership,
+  membership: GossipMembership,
   received: readonly Member[],
   speakerAddresses: readonly string[] | undefined,
-): Membership {
+): GossipMembership {
   if (!membership.settled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
     return { ...membership, received }
   return acceptMembers({ ...membership, received })
 }
 
 /** Ends the start-up wait and uses the current member list. */
-export function acceptMembers({ speakers, received }: Membership): Membership {
+export function acceptMembers({ speakers, received }: GossipMembership): GossipMembership {
   if (received === undefined) return { speakers, settled: false }
   return { speakers: alive(received), received, settled: true }
 }
@@ -71,7 +71,7 @@ const alive = (members: readonly Member[]): ReadonlySet<string> =>
 /** Returns true if gossip lists every expected speaker, alive or dead. */
 function listsAllSpeakers(
   received: readonly Member[],
-  before: Membership["speakers"],
+  before: GossipMembership["speakers"],
   speakerAddresses: readonly string[] | undefined,
 ): boolean {
   if (speakerAddresses === undefined) return false
@@ -139,7 +139,7 @@ export function decideLiveness(
  */
 export function withMembership(
   members: KnownMembers,
-  membership: Membership,
+  membership: GossipMembership,
   nodes: ReadonlyMap<string, NodeFacts>,
   nodeName: string,
 ): KnownMembers {

@@ -10,7 +10,7 @@ import type { ApiMessage } from "../api.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import type { ServiceDetails } from "./service-details.ts"
 import type { DrainStatus, ShutdownPlan } from "./drain-messages.ts"
-import type { Layer2Address, Layer2Event, Layer2Header, Layer2Report, LivenessReport } from "../layer2/messages.ts"
+import type { Layer2Address, Layer2Event, Layer2TableHeader, Layer2Report, LivenessReport } from "../layer2/messages.ts"
 import type { SplitBrainAction } from "./yield-to-witness.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
@@ -34,7 +34,7 @@ export type AnnouncerCommand =
   /** The last valid configuration before the announcer crashed. It stays active if the current one is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: Snapshot }
   /** The last table before the announcer crashed. A thread that starts before the first decisions gets this table. */
-  | { readonly kind: "restore"; readonly saved: SavedState<Layer2Header, Ip, Layer2Address> | undefined }
+  | { readonly kind: "restore"; readonly saved: SavedState<Layer2TableHeader, Ip, Layer2Address> | undefined }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly drained: boolean }
   /** Requests a `DrainStatus`. `bgp` is the state of the sessions, which the reply includes. */
@@ -81,7 +81,7 @@ export interface SpeakerStatus extends PeersStatus {
   /** The state of fast fail-over. Absent if it is not configured. */
   readonly liveness?: LivenessStatus
   /** Absent if no L2Advertisement sets an election policy. */
-  readonly policies?: PoliciesStatus
+  readonly policies?: ElectionPoliciesStatus
   /** Absent if no witness is configured. */
   readonly witness?: WitnessStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
@@ -93,7 +93,7 @@ export interface SpeakerStatus extends PeersStatus {
 }
 
 /** The state of the election policies. */
-export interface PoliciesStatus {
+export interface ElectionPoliciesStatus {
   readonly state: "on" | "off"
   /** The reason why policies are off. */
   readonly reason?: string
@@ -167,7 +167,7 @@ export interface SpeakerMetrics extends PeersStatus {
   /** Counts hand-overs that the new leader confirmed (`confirmed`), and those that timed out. */
   readonly handOvers: { readonly confirmed: number; readonly timeout: number }
   readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness">
-  readonly policies?: PoliciesStatus
+  readonly policies?: ElectionPoliciesStatus
   readonly witness?: WitnessStatus
   /** The number of handled changes to Services, nodes and the configuration. */
   readonly updates: number

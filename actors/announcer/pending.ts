@@ -3,7 +3,7 @@ import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The announcer's work queues. Changed in place. */
-export interface PendingWork {
+export interface PendingDecisions {
   /** Services to decide again. */
   readonly due: Set<ServiceKey>
   /** True while an `evaluate-due` message is in the mailbox. */
@@ -22,14 +22,14 @@ export interface PendingWork {
   /** True if an input of the desired states changed since the last flush. */
   isDirty: boolean
   /** True while a `flushPublications` message is in the mailbox. */
-  flushing: boolean
+  isFlushScheduled: boolean
   /** The deadline for the next update to `../reports`. Undefined if none is due. */
   reportDeadlineMs: number | undefined
   /** Queue and processing times of decisions. */
   readonly deciding: WorkMeter
 }
 
-export const initialPendingWork = (nowMs: () => number): PendingWork => ({
+export const initialPendingWork = (nowMs: () => number): PendingDecisions => ({
   due: new Set(),
   isEvaluating: false,
   sharing: new Set(),
@@ -38,7 +38,7 @@ export const initialPendingWork = (nowMs: () => number): PendingWork => ({
   reports: new Set(),
   undecided: new Set(),
   isDirty: false,
-  flushing: false,
+  isFlushScheduled: false,
   reportDeadlineMs: undefined,
   deciding: createWorkMeter(nowMs),
 })

@@ -9,35 +9,35 @@ import { recordHandOverStart, planShutdown } from "./drain.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 import { buildTableEntry, buildTableHeader, listTakenOverAddresses } from "./layer2-table.ts"
 import { restartMembership } from "./members.ts"
-import type { PendingWork } from "./pending.ts"
+import type { PendingDecisions } from "./pending.ts"
 import { listReportedServices, collectNetworkState } from "./report.ts"
 import type { AnnouncerState } from "./state.ts"
-import { computeClaims, buildOwnNodeMeta } from "./sticky-claims.ts"
+import { computeStickyClaims, buildOwnNodeMeta } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildWitnessCommand } from "./witness.ts"
 
 /** Schedules a flush behind the queued messages, if anything has changed. */
 export function scheduleFlush({ pending }: AnnouncerState, context: Context<AnnouncerMessage>): void {
-  if (pending.flushing || !pending.isDirty || pending.undecided.size > 0) return
-  pending.flushing = true
+  if (pending.isFlushScheduled || !pending.isDirty || pending.undecided.size > 0) return
+  pending.isFlushScheduled = true
   context.send(context.self, { kind: "flush" })
 }
 
 /** Publishes the addresses and prefixes that changed since the last flush. */
 export function flushPublications(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { pending, facts, view } = state
-  pending.flushing = false
+  pending.isFlushScheduled = false
   if (pending.undecided.size > 0 || !facts.synced || view === undefined) return
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  updateClaims(state, context)
+  updateStickyClaims(state, context)
   publishToWitness(state, context)
   scheduleReports(pending, context)
 }
 
 /** Schedules an update to `../reports`. A burst of changes delays it, up to a deadline. */
-export function scheduleReports(pending: PendingWork, { timers, environment }: Context<AnnouncerMessage>): void {
+export function scheduleReports(pending: PendingDecisions, { timers, environment }: Context<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
   // Do not postpone the timer past the deadline.
@@ -82,13 +82,13 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
 }
 
 function sendTable(
-  { layer2, stateHolder: keeper }: AnnouncerConfig,
+  { layer2, stateHolder }: AnnouncerConfig,
   update: Layer2Table["update"] | undefined,
   context: Context<AnnouncerMessage>,
 ): void {
   if (update === undefined) return
   context.send(layer2, { kind: "table", update })
-  context.send(keeper, { kind: "table", update })
+  context.send(stateHolder, { kind: "table", update })
 }
 
 function publishRoutes(state: AnnouncerState, view: ClusterView, context: Context<AnnouncerMessage>): void {
@@ -136,14 +136,14 @@ export function resendDesiredState(
 }
 
 /** Updates the `sticky` claims, and sets a timer for the next one. */
-export function updateClaims(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function updateStickyClaims(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
   // Until the first table is published, the claims of the previous announcer stay.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: AnnouncerFacts["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: witness.yielded }
-  const claiming = computeClaims(sticky.claiming, held, nowMs)
+  const claiming = computeStickyClaims(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
   if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
   else context.timers.set("claims", Math.max(1, claiming.dueMs - nowMs), { kind: "claims-due" })
@@ -185,7 +185,7 @@ export function publishNetworkState(state: AnnouncerState, context: Context<Anno
 }
 
 /** Publishes a drain once all Services reflect it: first to the layer 2 thread, then to gossip. */
-export function publishDrain(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishDrainState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   flushPublications(state, context)
   const { drain, facts, layer2 } = state
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.drained, replyTo: undefined }
@@ -202,10 +202,10 @@ export function subscribeToLayer2(
 }
 
 /** Sends the full table to a layer 2 thread that has started. */
-export function resendTable(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function resendLayer2Table(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { table } = state.layer2
   const update = table.fullUpdate()
-  state.layer2 = { ...state.layer2, waits: update === undefined }
+  state.layer2 = { ...state.layer2, isWaiting: update === undefined }
   // Gossip may not know yet that the leaders of these addresses have failed.
   const taken = new Set(
     [...listTakenOverAddresses(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
@@ -231,7 +231,7 @@ export function onThreadStarted(
       return
     case "layer2":
       subscribeToLayer2(config, context)
-      return resendTable(state, context)
+      return resendLayer2Table(state, context)
     case "witness":
       if (config.witness === undefined) return
       state.witness = { ...state.witness, lastSent: undefined }

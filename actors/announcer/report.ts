@@ -1,13 +1,13 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { ReportedService, NetworkState } from "../reports/messages.ts"
+import type { ReportedService, Layer2NetworkState } from "../reports/messages.ts"
 import { createBgpNodeCounter, type CountBgpNodes } from "./bgp-nodes.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { describeIneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import type { Layer2Publication } from "./layer2-table.ts"
+import type { Layer2TableState } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
-import type { WitnessExchange } from "./witness.ts"
+import type { WitnessSyncState } from "./witness.ts"
 
 /** Yields the entry of each of `keys` for `../reports`. It is undefined for a Service that is gone or not decided yet. */
 export function* listReportedServices(
@@ -35,10 +35,10 @@ export function* listReportedServices(
 /** Collects the state of the network for `../reports`. */
 export function collectNetworkState(
   { byName }: KnownMembers,
-  { report }: Layer2Publication,
-  witness: WitnessExchange,
+  { report }: Layer2TableState,
+  witness: WitnessSyncState,
   view: ClusterView | undefined,
-): NetworkState {
+): Layer2NetworkState {
   const ineligibleReason = view && findIneligibleReason(view, view.nodeName)
   return {
     kind: "neighbours",

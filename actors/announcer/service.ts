@@ -7,7 +7,7 @@ import { findVerdictWarnings } from "./warnings.ts"
 import { findSuccessor } from "../../decisions/announcement/layer2.ts"
 import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import { type ElectionInput, type Shortlist, buildShortlist } from "../../decisions/announcement/shortlist.ts"
+import { type ElectionInput, type ElectionShortlist, buildShortlist } from "../../decisions/announcement/shortlist.ts"
 import { type FailoverRank, computeFailoverRank } from "../../decisions/announcement/failover-rank.ts"
 import { type Announcement, applyDecision, type AnnouncementStep } from "../../decisions/announcement/transition.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
@@ -50,7 +50,7 @@ export interface AnnouncementOutcome {
   readonly isStopping: boolean
   /** True if the decision was made before gossip had listed the live speakers. */
   readonly isProvisional: boolean
-  readonly shortlist: Shortlist | undefined
+  readonly shortlist: ElectionShortlist | undefined
 }
 
 interface ServiceConfig {
@@ -100,7 +100,7 @@ export const announcedServiceActor: Actor<ServiceConfig, ServiceState, DecisionR
 function outcomeOf(
   { decision }: ServiceVerdict,
   announcement: Announcement | undefined,
-  shortlist: Shortlist | undefined,
+  shortlist: ElectionShortlist | undefined,
   { service, endpoints, view, shared }: DecisionInput,
 ): AnnouncementOutcome {
   const considered = decision.kind === "considered" ? decision : undefined

@@ -2,19 +2,19 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredState } from "../../supervision/desired-state.ts"
 import type { BgpSettings } from "../peers/messages.ts"
-import type { ReportedService, NetworkState, ServicesHeader } from "../reports/messages.ts"
+import type { ReportedService, Layer2NetworkState, ServicesUpdateHeader } from "../reports/messages.ts"
 import type { PrefixRoutes } from "../session/messages.ts"
 import { type SpeakerConfiguration, initialConfiguration } from "./configuration.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type DrainState, initialDrainState } from "./drain.ts"
-import { initialSpreadState, type SpreadState } from "./election-facts.ts"
+import { initialSpreadState, type SpreadPolicyState } from "./election-facts.ts"
 import { type AnnouncerFacts, initialAnnouncerFacts } from "./facts.ts"
-import { type Layer2Publication, initialLayer2Publication } from "./layer2-table.ts"
+import { type Layer2TableState, initialLayer2Publication } from "./layer2-table.ts"
 import { type KnownMembers, initialMembers } from "./members.ts"
-import { initialPendingWork, type PendingWork } from "./pending.ts"
+import { initialPendingWork, type PendingDecisions } from "./pending.ts"
 import { initialStickyClaims, type StickyClaims } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { initialWitnessExchange, type WitnessExchange } from "./witness.ts"
+import { initialWitnessExchange, type WitnessSyncState } from "./witness.ts"
 
 /**
  * The announcer's state. Each part has its own file. A changed part is replaced by a new object, unless its comment
@@ -25,20 +25,20 @@ export interface AnnouncerState {
   facts: AnnouncerFacts
   configuration: SpeakerConfiguration
   members: KnownMembers
-  layer2: Layer2Publication
+  layer2: Layer2TableState
   sticky: StickyClaims
-  witness: WitnessExchange
+  witness: WitnessSyncState
   drain: DrainState
   /** The cluster-wide input of decisions. Undefined without a valid configuration. */
   view: ClusterView | undefined
-  spreading: SpreadState
-  readonly pending: PendingWork
+  spreading: SpreadPolicyState
+  readonly pending: PendingDecisions
   /** The desired state of `../peers`. */
   readonly routes: DesiredState<BgpSettings, string, PrefixRoutes>
   /** The desired state of `../reports`. */
-  readonly services: DesiredState<ServicesHeader, ServiceKey, ReportedService>
+  readonly services: DesiredState<ServicesUpdateHeader, ServiceKey, ReportedService>
   /** The network state last sent to `../reports`. */
-  neighbours: NetworkState | undefined
+  neighbours: Layer2NetworkState | undefined
 }
 
 export function initialAnnouncerState(

@@ -16,7 +16,7 @@ import { describeJoinBlocker } from "./joining.ts"
 import { decideLiveness } from "./members.ts"
 import type {
   LivenessStatus,
-  PoliciesStatus,
+  ElectionPoliciesStatus,
   ServiceStatus,
   SpeakerMetrics,
   SpeakerStatus,
@@ -97,7 +97,7 @@ function livenessStatus({ config, members, layer2 }: AnnouncerState): LivenessSt
     : omitUndefined({ state: "off", reason: liveness.off, report: livenessReport })
 }
 
-function policiesStatus({ view, sticky }: AnnouncerState): PoliciesStatus | undefined {
+function policiesStatus({ view, sticky }: AnnouncerState): ElectionPoliciesStatus | undefined {
   const election = view?.election
   if (election === undefined) return undefined
   const reason = election.kind === "off" ? election.reason : undefined

@@ -1,11 +1,11 @@
-import { hashAddress, type MetaClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashAddress, type NodeMetaClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { selectRelevantDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import type { ServiceRecords } from "./facts.ts"
-import { findOwnershipChanges, type Layer2Publication } from "./layer2-table.ts"
+import { findOwnershipChanges, type Layer2TableState } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -15,23 +15,23 @@ import type { AnnouncerConfig } from "./wiring.ts"
  */
 export interface StickyClaims {
   /** Undefined before the first table is published. */
-  readonly claiming: ClaimState | undefined
+  readonly claiming: StickyClaimState | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
 
 export const initialStickyClaims: StickyClaims = { claiming: undefined, nodeMeta: undefined }
 
 /** An address with the policy `sticky` that this node answers for. */
-export interface HeldAddress {
+export interface StickyAddress {
   /** True if this node would also lead without any claim, with all nodes alive. */
   readonly isDefaultLeader: boolean
   /** True after a take-over from a failed leader. Such an address is claimed at once. */
   readonly isTakenOver: boolean
 }
 
-export interface ClaimState {
+export interface StickyClaimState {
   /** Sorted by importance, because the node metadata drops claims that do not fit. */
-  readonly claims: readonly MetaClaim[]
+  readonly claims: readonly NodeMetaClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /** The time at which the next claim is due, or infinity. */
@@ -49,12 +49,12 @@ const maxEpoch = 65_535
  * Computes this node's claims. A new claim gets a higher epoch than any known claim, so after a partition the node that
  * took the address over wins.
  */
-export function advanceClaims(
-  before: Pick<ClaimState, "claims" | "sinceMs">,
-  held: ReadonlyMap<Ip, HeldAddress>,
+export function advanceStickyClaims(
+  before: Pick<StickyClaimState, "claims" | "sinceMs">,
+  held: ReadonlyMap<Ip, StickyAddress>,
   othersEpoch: (address: number) => number | undefined,
   nowMs: number,
-): ClaimState {
+): StickyClaimState {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
@@ -88,11 +88,11 @@ export function advanceClaims(
 export const takeoverClaimDelayMs = 10
 
 /** The inputs of this node's claims. */
-export interface ClaimFacts {
+export interface StickyClaimInput {
   readonly nodeName: string
   readonly records: ServiceRecords
   readonly members: Pick<KnownMembers, "byName" | "membership">
-  readonly layer2: Layer2Publication
+  readonly layer2: Layer2TableState
   /** Addresses that this node leads but yields, because the witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
@@ -101,7 +101,11 @@ export interface ClaimFacts {
  * Computes the claims to publish. Elections use only published claims, also on this node, so all speakers have the same
  * input.
  */
-export function computeClaims(before: ClaimState | undefined, facts: ClaimFacts, nowMs: number): ClaimState {
+export function computeStickyClaims(
+  before: StickyClaimState | undefined,
+  facts: StickyClaimInput,
+  nowMs: number,
+): StickyClaimState {
   const { nodeName, members } = facts
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
@@ -111,14 +115,19 @@ export function computeClaims(before: ClaimState | undefined, facts: ClaimFacts,
   }
   const claims = ownClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
-  return advanceClaims({ claims, sinceMs }, findHeldAddresses(facts, nowMs), (address) => epochs.get(address), nowMs)
+  return advanceStickyClaims(
+    { claims, sinceMs },
+    findHeldAddresses(facts, nowMs),
+    (address) => epochs.get(address),
+    nowMs,
+  )
 }
 
 /** Returns this node's claims. After a restart of the announcer, they are read back from gossip. */
 const ownClaims = (
-  claiming: ClaimState | undefined,
+  claiming: StickyClaimState | undefined,
   nodeName: string,
-  { byName, membership }: ClaimFacts["members"],
+  { byName, membership }: StickyClaimInput["members"],
 ): NodeMeta["claims"] =>
   claiming?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
@@ -126,10 +135,10 @@ const ownClaims = (
 
 /** Returns the `sticky` addresses that this node answers for. A node without a link holds none. */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: ClaimFacts,
+  { records, layer2, yieldedToWitness }: StickyClaimInput,
   nowMs: number,
-): ReadonlyMap<Ip, HeldAddress> {
-  const held = new Map<Ip, HeldAddress>()
+): ReadonlyMap<Ip, StickyAddress> {
+  const held = new Map<Ip, StickyAddress>()
   if (layer2.report?.macs?.length === 0) return held
   const { isJustTaken, isYielded } = findOwnershipChanges(layer2, nowMs)
   for (const { decided } of records.values()) {
@@ -148,7 +157,7 @@ function findHeldAddresses(
 export function buildOwnNodeMeta(
   { claiming }: StickyClaims,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: ClaimFacts["members"],
+  members: StickyClaimInput["members"],
   report: Layer2Report | undefined,
   drained: boolean,
   view: ClusterView | undefined,

@@ -8,7 +8,7 @@ import type { HistoryCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2Table } from "../layer2/messages.ts"
 import type { PeersCommand } from "../peers/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
-import type { WitnessLink } from "./yield-to-witness.ts"
+import type { WitnessConnection } from "./yield-to-witness.ts"
 import type { AnnouncerCommand } from "./messages.ts"
 import type { DecisionResult } from "./service.ts"
 
@@ -30,7 +30,7 @@ export interface AnnouncerConfig {
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
   /** Absent if no witness is configured. */
-  readonly witness?: WitnessLink
+  readonly witness?: WitnessConnection
   /** The settings of fast fail-over and conflict detection. Absent if both are off. */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
   /** How long elections wait for a complete member list after gossip starts. */

@@ -2,10 +2,10 @@ import type { Member } from "../../cluster/messages.ts"
 import type { WitnessCommand, WitnessReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
 import { selectAddressesToYield, type SplitBrainAction, settleAfterMs } from "./yield-to-witness.ts"
-import type { Layer2Publication } from "./layer2-table.ts"
+import type { Layer2TableState } from "./layer2-table.ts"
 
 /** The last exchange with the witness, and the addresses that this node yields as a result. */
-export interface WitnessExchange {
+export interface WitnessSyncState {
   readonly report: WitnessReport | undefined
   readonly lastSent: WitnessCommand | undefined
   /** Addresses that this node leads but yields to a node with a newer claim. */
@@ -14,7 +14,7 @@ export interface WitnessExchange {
   readonly reachedSince: ReadonlyMap<string, number>
 }
 
-export const initialWitnessExchange: WitnessExchange = {
+export const initialWitnessExchange: WitnessSyncState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
@@ -26,10 +26,10 @@ export const initialWitnessExchange: WitnessExchange = {
  * infinity.
  */
 export function withWitnessYields(
-  witness: WitnessExchange,
+  witness: WitnessSyncState,
   by: { readonly self: string; readonly onSplit: SplitBrainAction; readonly members: ReadonlyMap<string, Member> },
   nowMs: number,
-): { readonly next: WitnessExchange; readonly dueMs: number } {
+): { readonly next: WitnessSyncState; readonly dueMs: number } {
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
@@ -54,20 +54,20 @@ export function withWitnessYields(
 }
 
 /** Logs the addresses that this node starts or stops yielding. */
-export function logWitnessYields(before: WitnessExchange, { yielded, report }: WitnessExchange, log: Log): void {
+export function logWitnessYields(before: WitnessSyncState, { yielded, report }: WitnessSyncState, log: Log): void {
   for (const ip of yielded.difference(before.yielded)) {
     const { node, epoch } = report?.conflicts.find((conflict) => conflict.ip === ip) ?? {}
-    log.warn("yielding the address to a node with a newer claim", { event: "leftByWitness", ip, node, epoch })
+    log.warn("yielding the address to a node with a newer claim", { event: "witnessYield", ip, node, epoch })
   }
   for (const ip of before.yielded.difference(yielded)) {
-    log.info("no longer yielding the address", { event: "backByWitness", ip })
+    log.info("no longer yielding the address", { event: "witnessResume", ip })
   }
 }
 
 /** Builds the command that lists this node's addresses for the witness. Returns undefined before the first table. */
 export function buildWitnessCommand(
-  witness: WitnessExchange,
-  { table, report }: Layer2Publication,
+  witness: WitnessSyncState,
+  { table, report }: Layer2TableState,
 ): WitnessCommand | undefined {
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []

@@ -12,7 +12,7 @@ export type SplitBrainAction = "report" | "settle" | "fence"
 /** The valid reactions to a split brain. */
 export const splitBrainActions: readonly SplitBrainAction[] = ["report", "settle", "fence"]
 
-export interface WitnessLink {
+export interface WitnessConnection {
   readonly ref: ActorRef<WitnessCommand>
   readonly onSplit: SplitBrainAction
 }

@@ -20,24 +20,24 @@ export interface StabilizingEndpoints {
   readonly dueMs: number
 }
 
-/** Splits `all` into the endpoints that elections use now and those that are delayed. `young` is absent if none is delayed. */
+/** Splits `all` into the endpoints that elections use now and those that are delayed. `stabilizing` is absent if none is delayed. */
 export function selectStableEndpoints(
   all: EndpointFacts,
-  before: { readonly counted: EndpointFacts | undefined; readonly young: StabilizingEndpoints | undefined },
+  before: { readonly counted: EndpointFacts | undefined; readonly stabilizing: StabilizingEndpoints | undefined },
   nowMs: number,
-): { readonly counted: EndpointFacts; readonly young?: StabilizingEndpoints } {
+): { readonly counted: EndpointFacts; readonly stabilizing?: StabilizingEndpoints } {
   const known = listEndpointNodes(listServingEndpoints(before.counted))
   const established = listServingEndpoints(all).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: all }
   const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(all)).difference(known)]
-      .map((node) => [node, before.young?.sinceMs.get(node) ?? nowMs] as const)
+      .map((node) => [node, before.stabilizing?.sinceMs.get(node) ?? nowMs] as const)
       .filter(([, atMs]) => nowMs < atMs + waitMs),
   )
   if (sinceMs.size === 0) return { counted: all }
   return {
     counted: { ...all, endpoints: all.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)) },
-    young: { all, sinceMs, dueMs: Math.min(...sinceMs.values()) + waitMs },
+    stabilizing: { all, sinceMs, dueMs: Math.min(...sinceMs.values()) + waitMs },
   }
 }

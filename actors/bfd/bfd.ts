@@ -14,14 +14,14 @@ import {
   type DesiredBfdSession,
 } from "./messages.ts"
 import { BfdReceiver } from "./receiver.ts"
-import { bfdSessionActor, type BfdSessionMessage, type BfdSessionNotice } from "./session.ts"
+import { bfdSessionActor, type BfdSessionMessage, type BfdSessionEvent } from "./session.ts"
 import { buildUnstartedReport } from "./session-report.ts"
 import { maxBfdSessions } from "./settings.ts"
 
 /** Commands, plus the internal messages from session actors, timers and the kernel. */
 export type BfdMessage =
   | BfdCommand
-  | BfdSessionNotice
+  | BfdSessionEvent
   | { readonly kind: "session-started"; readonly key: string }
   | { readonly kind: "session-exited"; readonly key: string; readonly exit: Exit }
   | { readonly kind: "links-changed" }
@@ -35,9 +35,9 @@ interface Entry {
   readonly slot: number
   readonly discriminator: number
   /** The actor has started, and no exit has been reported. */
-  readonly alive: boolean
+  readonly isAlive: boolean
   /** The session is closing. Its actor is stopped afterwards. */
-  readonly closing: boolean
+  readonly isClosing: boolean
   readonly report: BfdSessionReport
   /** Counters of this session's previous actors. */
   readonly previousCounters: BfdCounters
@@ -52,9 +52,9 @@ export interface BfdState {
   readonly refused: number
   readonly subscribers: readonly ActorRef<BfdReport>[]
   /** Counters have changed, and are reported at the next tick. */
-  readonly stale: boolean
+  readonly isStale: boolean
   /** A `publish` message is already in the mailbox. */
-  readonly publishing: boolean
+  readonly isPublishScheduled: boolean
   readonly droppedReported: number
   /** Callers that wait for the shutdown. Once set, new sessions are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
@@ -91,8 +91,8 @@ export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
       sessions: new Map(),
       refused: 0,
       subscribers: [],
-      stale: false,
-      publishing: false,
+      isStale: false,
+      isPublishScheduled: false,
       droppedReported: 0,
     }
   },
@@ -151,15 +151,15 @@ function setSessions(state: BfdState, desired: readonly DesiredBfdSession[], con
   for (const [key, requested] of byKey) {
     const known = sessions.get(key)
     const session = hopsFor(known, requested, state)
-    if (known?.alive === true) context.send(known.ref, { kind: "desired", desired: session })
+    if (known?.isAlive === true) context.send(known.ref, { kind: "desired", desired: session })
     const entry = known ?? spawn(sessions, key, session, context)
     if (entry === undefined) refused++
-    else sessions.set(key, { ...entry, desired: session, closing: false })
+    else sessions.set(key, { ...entry, desired: session, isClosing: false })
   }
   if (refused > 0 && refused !== state.refused) {
     context.log.error("too many BFD sessions", { op: "setSessions", limit: maxBfdSessions, refused })
   }
-  return publishSoon(withSyncedReceiver({ ...next, sessions, refused }), context)
+  return schedulePublish(withSyncedReceiver({ ...next, sessions, refused }), context)
 }
 
 /** Keeps the hop mode of a session that is Up, so that an address change does not restart it. */
@@ -173,7 +173,7 @@ function followLinks(state: BfdState, context: Self): BfdState {
     const desired = hopsFor(entry, entry.desired, state)
     if (desired.multihop === entry.desired.multihop) continue
     sessions.set(key, { ...entry, desired })
-    if (entry.alive && !entry.closing) context.send(entry.ref, { kind: "desired", desired })
+    if (entry.isAlive && !entry.isClosing) context.send(entry.ref, { kind: "desired", desired })
   }
   return { ...state, sessions }
 }
@@ -196,7 +196,16 @@ function spawn(
     started: () => ({ kind: "session-started", key }),
   })
   const report = buildUnstartedReport(desired, context.environment.clock.wallMs(), "starting")
-  return { ref, desired, slot, discriminator, alive: false, closing: false, report, previousCounters: zeroBfdCounters }
+  return {
+    ref,
+    desired,
+    slot,
+    discriminator,
+    isAlive: false,
+    isClosing: false,
+    report,
+    previousCounters: zeroBfdCounters,
+  }
 }
 
 function freeSlot(sessions: ReadonlyMap<string, Entry>): number | undefined {
@@ -222,10 +231,10 @@ function withSyncedReceiver(state: BfdState): BfdState {
 
 function close(state: BfdState, key: string, context: Self): BfdState {
   const entry = state.sessions.get(key)
-  if (entry === undefined || entry.closing) return state
-  const next: BfdState = { ...state, sessions: new Map(state.sessions).set(key, { ...entry, closing: true }) }
+  if (entry === undefined || entry.isClosing) return state
+  const next: BfdState = { ...state, sessions: new Map(state.sessions).set(key, { ...entry, isClosing: true }) }
   // A restarting actor has no socket, so it cannot send AdminDown.
-  if (!entry.alive) return onClosed(next, key, context)
+  if (!entry.isAlive) return onClosed(next, key, context)
   context.send(entry.ref, { kind: "close" })
   return next
 }
@@ -233,12 +242,12 @@ function close(state: BfdState, key: string, context: Self): BfdState {
 /** Stops the actor of a closed session, unless the session is desired again. */
 function onClosed(state: BfdState, key: string, context: Self): BfdState {
   const entry = state.sessions.get(key)
-  if (entry === undefined || !entry.closing) return state
+  if (entry === undefined || !entry.isClosing) return state
   context.unwatch(entry.ref)
   context.stop(entry.ref)
   const sessions = new Map(state.sessions)
   sessions.delete(key)
-  return replyIfShutDown(withSyncedReceiver({ ...state, sessions, stale: true }), context)
+  return replyIfShutDown(withSyncedReceiver({ ...state, sessions, isStale: true }), context)
 }
 
 /** Sends the desired state to a started or restarted session actor. */
@@ -247,37 +256,41 @@ function onStarted(state: BfdState, key: string, context: Self): BfdState {
   if (entry === undefined) return state
   context.watch(entry.ref, (exit) => ({ kind: "session-exited", key, exit }))
   context.send(entry.ref, { kind: "desired", desired: entry.desired })
-  if (entry.closing) context.send(entry.ref, { kind: "close" })
-  return { ...state, sessions: new Map(state.sessions).set(key, { ...entry, alive: true }) }
+  if (entry.isClosing) context.send(entry.ref, { kind: "close" })
+  return { ...state, sessions: new Map(state.sessions).set(key, { ...entry, isAlive: true }) }
 }
 
 /** Reports the session of a crashed actor as Down immediately. */
 function onExited(state: BfdState, key: string, exit: Exit, context: Self): BfdState {
   const entry = state.sessions.get(key)
   if (entry === undefined) return state
-  if (entry.closing) return onClosed(state, key, context)
+  if (entry.isClosing) return onClosed(state, key, context)
   const { counters, state: was, lastDown } = entry.report
   const nowMs = context.environment.clock.wallMs()
   const error = `session was restarted after a crash: ${exit.error ?? exit.reason}`
-  const carried = was === "up" ? sumCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
+  const previousCounters = was === "up" ? sumCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
   const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: error } } : omitUndefined({ lastDown })
-  const report = { ...buildUnstartedReport(entry.desired, nowMs, error), ...down, counters: carried }
-  const sessions = new Map(state.sessions).set(key, { ...entry, alive: false, report, previousCounters: carried })
-  return publishSoon({ ...state, sessions }, context)
+  const report = { ...buildUnstartedReport(entry.desired, nowMs, error), ...down, counters: previousCounters }
+  const sessions = new Map(state.sessions).set(key, { ...entry, isAlive: false, report, previousCounters })
+  return schedulePublish({ ...state, sessions }, context)
 }
 
 function onSessionReport(
   state: BfdState,
-  notice: Extract<BfdSessionNotice, { kind: "session" }>,
+  notice: Extract<BfdSessionEvent, { kind: "session" }>,
   context: Self,
 ): BfdState {
   const entry = state.sessions.get(notice.key)
   if (entry === undefined) return state
-  const { report, previousCounters: carried } = entry
+  const { report, previousCounters } = entry
   const { lastDown = report.lastDown, ...rest } = notice.report
-  const whole: BfdSessionReport = omitUndefined({ ...rest, lastDown, counters: sumCounters(carried, rest.counters) })
+  const whole: BfdSessionReport = omitUndefined({
+    ...rest,
+    lastDown,
+    counters: sumCounters(previousCounters, rest.counters),
+  })
   const sessions = new Map(state.sessions).set(notice.key, { ...entry, report: whole })
-  return notice.urgent ? publishSoon({ ...state, sessions }, context) : { ...state, sessions, stale: true }
+  return notice.isUrgent ? schedulePublish({ ...state, sessions }, context) : { ...state, sessions, isStale: true }
 }
 
 function shutDown(state: BfdState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: Self): BfdState {
@@ -303,25 +316,25 @@ const sameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === 
 
 function tick(state: BfdState, context: Self): BfdState {
   const next = withSyncedReceiver(followLinks(state, context))
-  return state.stale || state.receiver.droppedTotal !== state.droppedReported ? publish(next, context) : next
+  return state.isStale || state.receiver.droppedTotal !== state.droppedReported ? publish(next, context) : next
 }
 
 /** Schedules one report for all changes that are already in the mailbox. */
-function publishSoon(state: BfdState, context: Self): BfdState {
-  if (!state.publishing) context.send(context.self, { kind: "publish" })
-  return { ...state, publishing: true }
+function schedulePublish(state: BfdState, context: Self): BfdState {
+  if (!state.isPublishScheduled) context.send(context.self, { kind: "publish" })
+  return { ...state, isPublishScheduled: true }
 }
 
 /** Sends a report. All reports use the urgent lane, which keeps them in order. */
 function publish(state: BfdState, context: Self): BfdState {
   const report = reportOf(state)
   for (const subscriber of state.subscribers) context.sendUrgent(subscriber, report)
-  return { ...state, stale: false, publishing: false, droppedReported: state.receiver.droppedTotal }
+  return { ...state, isStale: false, isPublishScheduled: false, droppedReported: state.receiver.droppedTotal }
 }
 
 function reportOf({ sessions, receiver, refused }: BfdState): BfdReport {
   const reports: BfdSessionReport[] = []
-  for (const { report, closing, desired } of sessions.values()) {
+  for (const { report, isClosing: closing, desired } of sessions.values()) {
     const socketError = report.state === "down" ? receiver.error(getControlSocketSpec(desired)) : undefined
     if (!closing) reports.push(socketError === undefined ? report : { ...report, diagnostic: socketError })
   }

@@ -37,19 +37,19 @@ export class EchoLink {
     const link = links.value.find(({ index }) => index === place.interfaceIndex)
     if (link?.mac.length !== 6)
       return err(`interface ${link?.name ?? place.interfaceIndex} is not an Ethernet interface`)
-    let made: EchoLink | undefined
+    let created: EchoLink | undefined
     const socket = environment.packets.open(
       { interfaceIndex: place.interfaceIndex, frames: "bfd" },
       {
-        frame: (bytes) => made?.onFrame(bytes, returned),
+        frame: (bytes) => created?.onFrame(bytes, returned),
         error: ({ code }) => {
-          if (made !== undefined && code === "ENODEV") made.lost = true
+          if (created !== undefined && code === "ENODEV") created.lost = true
         },
       },
     )
     if (!socket.ok) return err(socket.error.message)
-    made = new EchoLink(place, link.mac, socket.value)
-    return ok(made)
+    created = new EchoLink(place, link.mac, socket.value)
+    return ok(created)
   }
 
   /** Sends one Echo packet. Returns false if the neighbor's MAC is not known yet or the link is down. */

@@ -22,13 +22,13 @@ import { describeBfdState, buildBfdSessionReport, hasSameStatus } from "./sessio
 import { type ResolvedBfdSession, resolveBfdSession, listSourcePorts } from "./settings.ts"
 
 /** Messages from a session actor to its parent. */
-export type BfdSessionNotice =
-  | { readonly kind: "session"; readonly key: string; readonly report: BfdSessionReport; readonly urgent: boolean }
+export type BfdSessionEvent =
+  | { readonly kind: "session"; readonly key: string; readonly report: BfdSessionReport; readonly isUrgent: boolean }
   | { readonly kind: "closed"; readonly key: string }
 
 export interface BfdSessionConfig {
   readonly key: string
-  readonly parent: ActorRef<BfdSessionNotice>
+  readonly parent: ActorRef<BfdSessionEvent>
   /** Unique index below `maxBfdSessions`. It selects the source ports. */
   readonly slot: number
   readonly discriminator: number
@@ -58,7 +58,7 @@ export interface BfdSessionActorState {
   readonly session?: Session
   readonly sender?: Sender
   readonly echoLink?: EchoLink
-  readonly closing: boolean
+  readonly isClosing: boolean
   readonly sinceMs: number
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly counters: BfdCounters
@@ -83,7 +83,7 @@ export const bfdSessionActor: Actor<BfdSessionConfig, BfdSessionActorState, BfdS
   kind: "bfd-session",
   start: (config, context) => ({
     config,
-    closing: false,
+    isClosing: false,
     sinceMs: context.environment.clock.wallMs(),
     counters: zeroBfdCounters,
     isReportScheduled: false,
@@ -91,7 +91,7 @@ export const bfdSessionActor: Actor<BfdSessionConfig, BfdSessionActorState, BfdS
   receive: (state, message, context) => reportChanges(state, handle(state, message, context), context),
   /** Sends one AdminDown on a crash or forced stop, so that the peer does not assume a path failure. */
   stop(state, context) {
-    const { echoLink, sender } = state.closing ? state : advance(state, { kind: "disable" }, context)
+    const { echoLink, sender } = state.isClosing ? state : advance(state, { kind: "disable" }, context)
     echoLink?.close()
     sender?.socket.close()
   },
@@ -130,7 +130,7 @@ function configure(state: BfdSessionActorState, desired: DesiredBfdSession, cont
   context.timers.cancel("close-timeout")
   const plan = resolveBfdSession(desired)
   const { error: _, ...rest } = state
-  const next: BfdSessionActorState = { ...rest, desired, closing: false }
+  const next: BfdSessionActorState = { ...rest, desired, isClosing: false }
   if (!plan.ok) {
     context.log.error("invalid BFD session", { op: "setSession", peer: desired.peer, error: plan.error })
     return { ...stopSession(next, context), error: plan.error }
@@ -192,7 +192,7 @@ function openSender(
 
 function close(state: BfdSessionActorState, context: Self): BfdSessionActorState {
   const waitMs = state.session === undefined ? 0 : computeAdminDownLingerMs(state.session)
-  const next = advance({ ...state, closing: true }, { kind: "disable" }, context)
+  const next = advance({ ...state, isClosing: true }, { kind: "disable" }, context)
   context.timers.cancel("open")
   context.timers.set("close-timeout", waitMs, { kind: "close-timeout" })
   return next
@@ -349,6 +349,6 @@ function sendReport(state: BfdSessionActorState, urgent: boolean, context: Self)
     kind: "session",
     key: config.key,
     report: buildBfdSessionReport({ ...state, desired }),
-    urgent,
+    isUrgent: urgent,
   })
 }

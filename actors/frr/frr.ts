@@ -31,7 +31,7 @@ interface FrrState {
   readonly peers: readonly DesiredPeer[] | undefined
   readonly table: PeerTable
   /** This actor has had at least one peer. */
-  readonly configured: boolean
+  readonly isConfigured: boolean
   /** The configuration last sent to FRR, including routers that are being removed. */
   readonly lastSent: FrrConfiguration
   readonly leftOut: ReadonlyMap<string, string>
@@ -40,7 +40,7 @@ interface FrrState {
   readonly subscriber: ActorRef<BgpReport> | undefined
   readonly reported: BgpReport | undefined
   readonly lastReportMs: number
-  readonly ended: boolean
+  readonly hasEnded: boolean
 }
 
 const reportEveryMs = 100
@@ -62,7 +62,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       stop: () => following.stop(),
       peers: undefined,
       table: new PeerTable(),
-      configured: false,
+      isConfigured: false,
       lastSent: emptyConfiguration,
       leftOut: new Map(),
       status: emptyStatus,
@@ -70,7 +70,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       subscriber: undefined,
       reported: undefined,
       lastReportMs: Number.NEGATIVE_INFINITY,
-      ended: false,
+      hasEnded: false,
     }
   },
   receive(state, message, context) {
@@ -78,7 +78,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       case "peers":
       case "peers-update": {
         const peers = message.kind === "peers" ? message.peers : state.table.apply(message, context)
-        return state.ended || peers === undefined ? state : setPeers(state, peers, context)
+        return state.hasEnded || peers === undefined ? state : setPeers(state, peers, context)
       }
       case "status":
         return updateSessions({ ...state, status: message.status }, context)
@@ -90,13 +90,13 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       case "report-due":
         return publish(state, context)
       case "routers-left":
-        return state.ended ? state : setPeers({ ...state, lastSent: emptyConfiguration }, state.peers ?? [], context)
+        return state.hasEnded ? state : setPeers({ ...state, lastSent: emptyConfiguration }, state.peers ?? [], context)
       case "routes":
         context.send(message.replyTo, routesOf(state, message.name))
         return state
       case "shutdown":
         context.send(message.replyTo, { kind: "shut-down" })
-        return { ...state, ended: true }
+        return { ...state, hasEnded: true }
     }
   },
   stop: (state) => state.stop(),
@@ -107,12 +107,12 @@ function setPeers(state: FrrState, peers: readonly DesiredPeer[], context: Conte
   for (const [name, reason] of leftOut)
     if (state.leftOut.get(name) !== reason)
       context.log.error("failed to create BGP session", { op: "connect", name, error: reason })
-  const configured = state.configured || peers.length > 0
+  const configured = state.isConfigured || peers.length > 0
   const leaving = findRemovedRouters(state.lastSent, configuration)
   if (leaving.length > 0) context.timers.set("leave", leaveWithinMs, { kind: "routers-left" })
   const lastSent = { ...configuration, routers: [...configuration.routers, ...leaving] }
   state.host.desire(configured ? lastSent : undefined)
-  return updateSessions({ ...state, peers, lastSent, leftOut, configured }, context)
+  return updateSessions({ ...state, peers, lastSent, leftOut, isConfigured: configured }, context)
 }
 
 function updateSessions(state: FrrState, context: Context<Message>): FrrState {
@@ -128,10 +128,10 @@ function updateSessions(state: FrrState, context: Context<Message>): FrrState {
       context.log.warn("BGP session down", omitUndefined({ event: "sessionDown", ...fields, error }))
     }
   }
-  return reportSoon({ ...state, known }, context)
+  return scheduleReport({ ...state, known }, context)
 }
 
-function reportSoon(state: FrrState, context: Context<Message>): FrrState {
+function scheduleReport(state: FrrState, context: Context<Message>): FrrState {
   const waitMs = state.lastReportMs + reportEveryMs - context.environment.clock.monotonicMs()
   if (waitMs <= 0) return publish(state, context)
   context.timers.set("report", waitMs, { kind: "report-due" })
@@ -166,8 +166,8 @@ function routesOf({ peers = [], known, status }: FrrState, name: string): Routes
     kind: "routes-report",
     nextHops: {},
     groups: (peer?.routes ?? []).map(({ prefixes, ...attributes }, i) => {
-      const there = new Set(sent[i]?.prefixes)
-      return { ...attributes, sent: [...there], waiting: prefixes.filter((prefix) => !there.has(prefix)) }
+      const existing = new Set(sent[i]?.prefixes)
+      return { ...attributes, sent: [...existing], waiting: prefixes.filter((prefix) => !existing.has(prefix)) }
     }),
     refused: [],
   }

@@ -10,7 +10,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { validateFrrNeighbour } from "../../protocols/frr/validate.ts"
 import type { DesiredPeer, RouteGroup } from "../session/messages.ts"
 
-export interface FrrTranslation {
+export interface FrrConfigurationResult {
   readonly configuration: FrrConfiguration
   /** The reason for each omitted peer, by name. */
   readonly leftOut: ReadonlyMap<string, string>
@@ -20,7 +20,7 @@ export interface FrrTranslation {
  * Builds FRR's configuration. A peer with a setting that FRR cannot express is omitted, so that it never runs without
  * that setting.
  */
-export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrTranslation {
+export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrConfigurationResult {
   const leftOut = new Map<string, string>()
   const routers = new Map<string, FrrRouter & { readonly neighbours: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
@@ -72,7 +72,7 @@ function neighbourOf({ session, frr, routes }: DesiredPeer): FrrNeighborConfig {
     gracefulRestart: session.gracefulRestart !== undefined,
     multihop: frr?.multihop === true,
     ttlSecurityHops: session.ttlSecurityHops,
-    bothFamilies: families?.length === 2,
+    hasBothFamilies: families?.length === 2,
     disableMP: frr?.disableMP === true,
   })
   const its = listNeighbourFamilies(neighbour)

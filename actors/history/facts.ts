@@ -10,8 +10,8 @@ import { canServe, isEndpointReady } from "../../decisions/announcement/endpoint
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { noSpread } from "../../decisions/announcement/spread.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
-import { toJson } from "./json-value.ts"
-import type { AllocationInputs, PoolExchange } from "./messages.ts"
+import { toTaggedJson } from "./json-value.ts"
+import type { AllocationInputs, PoolRequestRecord } from "./messages.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
@@ -56,10 +56,10 @@ export const isRecordedFact = (value: unknown): value is RecordedFact =>
   Number.isFinite(value.atMs)
 
 /** The facts of a speaker that belong to no node, pool or Service. */
-export type SpeakerFact = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
+export type RecordedSpeakerState = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The facts about one Service that a decision reads. */
-export interface ServiceFact {
+export interface RecordedServiceState {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
   readonly shared?: SharedAddress
@@ -67,7 +67,7 @@ export interface ServiceFact {
   readonly claims?: ReadonlyMap<string, number>
   readonly order?: readonly string[]
   /** The controller's requests to the pools, with responses. Absent for a speaker, and beyond `maxExchanges`. */
-  readonly exchanges?: readonly PoolExchange[]
+  readonly exchanges?: readonly PoolRequestRecord[]
   readonly hints?: AllocationHints
 }
 
@@ -84,7 +84,7 @@ export function* recordAnnouncementFacts(
   if (before === undefined) yield resetMarker(atMs)
   if (view !== before) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<SpeakerFact>({ ...others, election: election && withoutAddresses(election) })
+    const speaker = omitUndefined<RecordedSpeakerState>({ ...others, election: election && withoutAddresses(election) })
     yield fact(atMs, "speaker", speaker)
     yield* changes(atMs, "node", nodes, before?.nodes, nodeFact)
     yield* changes(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
@@ -92,7 +92,7 @@ export function* recordAnnouncementFacts(
   if (service === undefined) return yield createDeletionFact(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
-  const known = omitUndefined<ServiceFact>({
+  const known = omitUndefined<RecordedServiceState>({
     service: serviceFact(service),
     endpoints: endpoints && endpointFact(endpoints),
     shared,
@@ -115,7 +115,7 @@ export function* recordAllocationFacts(
   yield fact(
     atMs,
     `service ${key}`,
-    omitUndefined<ServiceFact>({ service: serviceFact(service), hints, exchanges: recorded }),
+    omitUndefined<RecordedServiceState>({ service: serviceFact(service), hints, exchanges: recorded }),
   )
 }
 
@@ -124,7 +124,7 @@ const fact = (atMs: number, subject: string, value: unknown): RecordedFact => ({
   atMs,
   type: "fact",
   subject,
-  value: toJson(value),
+  value: toTaggedJson(value),
 })
 
 function* changes<T>(
@@ -151,9 +151,9 @@ const nodeFact = ({ labels, ...node }: NodeFacts): NodeFacts => ({
 /** Omits other programs' annotations, which may be long or contain secrets. */
 function serviceFact(whole: ServiceFacts): ServiceFacts {
   const { conditions: _, annotations, ...service } = whole
-  const isOurs = (name: string) =>
+  const isOwn = (name: string) =>
     ["metallb.io", "metallb.universe.tf", apiGroup].some((prefix) => name.startsWith(`${prefix}/`))
-  return { ...service, resourceVersion: "", annotations: only(annotations, isOurs) }
+  return { ...service, resourceVersion: "", annotations: only(annotations, isOwn) }
 }
 
 /** Keeps one endpoint per node, because a decision reads only whether the node has an endpoint and whether one is ready. */

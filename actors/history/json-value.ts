@@ -1,20 +1,20 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-/** Converts Maps and Sets to tagged JSON objects, recursively. `fromJson` reverses this. */
-export function toJson(value: unknown): unknown {
-  if (value instanceof Map) return { $map: [...value].map(([key, one]) => [key, toJson(one)]) }
+/** Converts Maps and Sets to tagged JSON objects, recursively. `fromTaggedJson` reverses this. */
+export function toTaggedJson(value: unknown): unknown {
+  if (value instanceof Map) return { $map: [...value].map(([key, one]) => [key, toTaggedJson(one)]) }
   // All recorded Sets contain names, and their order is irrelevant.
   if (value instanceof Set) return { $set: [...value].map(String).sort() }
-  if (Array.isArray(value)) return value.map(toJson)
+  if (Array.isArray(value)) return value.map(toTaggedJson)
   if (typeof value !== "object" || value === null) return value
-  return omitUndefined(Object.fromEntries(Object.entries(value).map(([name, one]) => [name, toJson(one)])))
+  return omitUndefined(Object.fromEntries(Object.entries(value).map(([name, one]) => [name, toTaggedJson(one)])))
 }
 
-export function fromJson(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(fromJson)
+export function fromTaggedJson(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(fromTaggedJson)
   if (typeof value !== "object" || value === null) return value
   const { $map, $set } = value as { readonly $map?: unknown; readonly $set?: unknown }
-  if (Array.isArray($map)) return new Map($map.map((pair) => fromJson(pair) as [unknown, unknown]))
+  if (Array.isArray($map)) return new Map($map.map((pair) => fromTaggedJson(pair) as [unknown, unknown]))
   if (Array.isArray($set)) return new Set($set)
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, fromJson(one)]))
+  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, fromTaggedJson(one)]))
 }

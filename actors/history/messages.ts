@@ -59,11 +59,11 @@ export interface AllocationInputs {
   readonly pools: ReadonlyMap<string, Pool>
   readonly hints: AllocationHints
   /** The requests to the pools with their responses, in order. */
-  readonly exchanges: readonly PoolExchange[]
+  readonly exchanges: readonly PoolRequestRecord[]
 }
 
 /** A request to a pool, with its response. */
-export interface PoolExchange {
+export interface PoolRequestRecord {
   readonly request: AllocationRequest
   readonly response: PoolResponse
 }

@@ -5,7 +5,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { AllocationRequest } from "../../decisions/allocation/allocation-table.ts"
-import { converge } from "../../decisions/allocation/decide.ts"
+import { reconcileAllocation } from "../../decisions/allocation/decide.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -20,9 +20,9 @@ import {
 import { buildAddressEntry } from "./addresses.ts"
 import { buildAnnouncementEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import type { RecordedFact, ServiceFact, SpeakerFact } from "./facts.ts"
-import { fromJson, toJson } from "./json-value.ts"
-import type { PoolExchange } from "./messages.ts"
+import type { RecordedFact, RecordedServiceState, RecordedSpeakerState } from "./facts.ts"
+import { fromTaggedJson, toTaggedJson } from "./json-value.ts"
+import type { PoolRequestRecord } from "./messages.ts"
 
 /** The result of repeating a process's decisions with this version, from the recorded inputs. */
 export interface ReplayResult {
@@ -112,7 +112,7 @@ function replayAllocation(
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
-  const verdict = runWithRecordedResponses(converge(service, facts.pools, hints), exchanges)
+  const verdict = runWithRecordedResponses(reconcileAllocation(service, facts.pools, hints), exchanges)
   if ("kind" in verdict) return verdict
   return (
     buildAddressEntry({ atMs, service: key, before: getIngressIps(service), ...verdict }) ?? {
@@ -123,12 +123,12 @@ function replayAllocation(
 
 /** Runs a decision with the recorded pool responses. Returns the first request that was not recorded, if any. */
 function runWithRecordedResponses(
-  steps: ReturnType<typeof converge>,
-  exchanges: readonly PoolExchange[],
+  steps: ReturnType<typeof reconcileAllocation>,
+  exchanges: readonly PoolRequestRecord[],
 ): AllocationVerdict | AllocationRequest {
   let step = steps.next()
   for (const { request, response } of exchanges) {
-    if (step.done === true || !isDeepStrictEqual(toJson(step.value), toJson(request))) break
+    if (step.done === true || !isDeepStrictEqual(toTaggedJson(step.value), toTaggedJson(request))) break
     step = steps.next(response)
   }
   return step.value
@@ -145,14 +145,14 @@ class FactStore {
     if (subject === "everything") {
       this.#isComplete = true
       if (value === undefined) this.#facts.clear()
-    } else this.#facts.set(subject, value === undefined ? "gone" : fromJson(value))
+    } else this.#facts.set(subject, value === undefined ? "gone" : fromTaggedJson(value))
     if (subject === "speaker") this.nodeName = this.#speaker?.nodeName
     if (!subject.startsWith("service ")) this.#view = undefined
   }
 
   /** Returns undefined if the Service's facts are missing. */
-  service(key: ServiceKey): ServiceFact | "gone" | undefined {
-    const fact = this.#facts.get(`service ${key}`) as ServiceFact | "gone" | undefined
+  service(key: ServiceKey): RecordedServiceState | "gone" | undefined {
+    const fact = this.#facts.get(`service ${key}`) as RecordedServiceState | "gone" | undefined
     // A deletion depends on no other fact, and can be the first line of a history.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }
@@ -185,8 +185,8 @@ class FactStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): SpeakerFact | undefined {
-    return this.#facts.get("speaker") as SpeakerFact | undefined
+  get #speaker(): RecordedSpeakerState | undefined {
+    return this.#facts.get("speaker") as RecordedSpeakerState | undefined
   }
 
   *#all<T>(kind: "node" | "pool"): Iterable<[string, T]> {

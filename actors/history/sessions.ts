@@ -17,19 +17,21 @@ export function buildSessionEntries(
     // The session may have flapped between the two reports.
     const wasLost = was && (!is || earlier?.sinceMs !== sinceMs)
     return [
-      ...(wasLost ? [{ ...aboutOf(session), atMs: sinceMs, type: "session-down" as const, reasons: lastError }] : []),
-      ...(is && (!was || wasLost) ? [{ ...aboutOf(session), atMs: sinceMs, type: "session-up" as const }] : []),
+      ...(wasLost
+        ? [{ ...getPeerFields(session), atMs: sinceMs, type: "session-down" as const, reasons: lastError }]
+        : []),
+      ...(is && (!was || wasLost) ? [{ ...getPeerFields(session), atMs: sinceMs, type: "session-up" as const }] : []),
       ...(is && session.prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0))
-        ? [{ ...aboutOf(session), atMs, type: "routes-sent" as const, routes: session.prefixesSent }]
+        ? [{ ...getPeerFields(session), atMs, type: "routes-sent" as const, routes: session.prefixesSent }]
         : []),
     ]
   })
-  const gone = [...known.values()].filter(({ state }) => state === "established")
+  const closed = [...known.values()].filter(({ state }) => state === "established")
   return [
     ...changes,
-    ...gone.map((session): HistoryEntry => {
+    ...closed.map((session): HistoryEntry => {
       const reasons = "the BGPPeer no longer applies to this node"
-      return { ...aboutOf(session), atMs, type: "session-down", reasons }
+      return { ...getPeerFields(session), atMs, type: "session-down", reasons }
     }),
   ]
 }
@@ -47,4 +49,4 @@ export function buildBfdEntries(
   })
 }
 
-const aboutOf = ({ name, address }: SessionReport) => ({ peer: name, address })
+const getPeerFields = ({ name, address }: SessionReport) => ({ peer: name, address })

@@ -38,7 +38,7 @@ export function restartBursts(bursts: AnnouncementBursts, ips: readonly Ip[], no
 }
 
 /** Adds one immediate announcement for each address. Running bursts keep their schedule. */
-export function addAnnouncements(bursts: AnnouncementBursts, ips: readonly Ip[]): AnnouncementBursts {
+export function queueGratuitousAnnouncements(bursts: AnnouncementBursts, ips: readonly Ip[]): AnnouncementBursts {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: 0, dueMs: Infinity, ...bursts.get(ip), hasExtra: true })
   return next

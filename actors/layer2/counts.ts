@@ -1,6 +1,6 @@
 import { takeAll } from "../../common/collections.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { addRequesters, type Requester, type Requesters, maxRequesters } from "./requesters.ts"
+import { addRequesters, type Requester, type RequestersByAddress, maxRequesters } from "./requesters.ts"
 import type { Layer2Report } from "./messages.ts"
 
 /** Frame counts by address, and dropped frames by reason. */
@@ -11,7 +11,7 @@ export interface FrameCounts {
   readonly dropped: ReadonlyMap<string, number>
   /** Probes of other speakers for `troupe diagnose`, by address and sender, newest last. */
   readonly inquiries: ReadonlyMap<string, ProbeCounts>
-  readonly requesters: Requesters
+  readonly requesters: RequestersByAddress
 }
 export type FrameCounterName = Exclude<keyof FrameCounts, "dropped" | "inquiries" | "requesters">
 
@@ -33,15 +33,15 @@ const maxProbeSenders = 256
 
 /** Accumulates the frame counts of one interface between two calls of `take`. */
 export class FrameCounter {
-  readonly #onFirstCount: (soon: boolean) => void
+  readonly #onFirstCount: (isUrgent: boolean) => void
   #counts = emptyCounts()
   #isEmpty = true
 
   /**
-   * `onFirstCount` is called at the first count after each `take`. `soon` is true if `troupe diagnose` is waiting for
+   * `onFirstCount` is called at the first count after each `take`. `isUrgent` is true if `troupe diagnose` is waiting for
    * the count.
    */
-  constructor(onFirstCount: (soon: boolean) => void) {
+  constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
   }
 

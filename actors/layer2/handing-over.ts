@@ -22,17 +22,17 @@ export const addHandOverWaiter = (
 
 /** Marks an interface as finished. This also applies to an interface that was removed or restarted. */
 export const finishInterfaceHandOver = (
-  handing: PendingHandOver | undefined,
+  handOver: PendingHandOver | undefined,
   name: string,
 ): PendingHandOver | undefined =>
-  handing && { ...handing, waitingFor: new Set([...handing.waitingFor].filter((other) => other !== name)) }
+  handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== name)) }
 
 /** Notifies the waiting actors and returns undefined if all interfaces have finished. */
 export function replyIfHandedOver(
-  handing: PendingHandOver | undefined,
+  handOver: PendingHandOver | undefined,
   context: Context<never>,
 ): PendingHandOver | undefined {
-  if (handing === undefined || handing.waitingFor.size > 0) return handing
-  for (const waiter of handing.waiters) context.send(waiter, { kind: "handed-over" })
+  if (handOver === undefined || handOver.waitingFor.size > 0) return handOver
+  for (const waiter of handOver.waiters) context.send(waiter, { kind: "handed-over" })
   return undefined
 }

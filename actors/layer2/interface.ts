@@ -7,7 +7,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import { type AddressAnswer, decideAnswer, diffOverrides, includesInterface, applyOverrides } from "./answers.ts"
 import {
-  addAnnouncements,
+  queueGratuitousAnnouncements,
   restartBursts,
   type AnnouncementBursts,
   updateBursts,
@@ -17,7 +17,7 @@ import {
 import { type FrameCounts, FrameCounter } from "./counts.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
 import { LinkActivity } from "./link-activity.ts"
-import type { NodeResources } from "./node-resources.ts"
+import type { SharedLayer2Resources } from "./node-resources.ts"
 import { type NeighborProtocol, Responder } from "./responder.ts"
 import { toRankedAddress } from "./watch-of.ts"
 import { livenessActor, type LivenessMessage, type LivenessActorReport, type LivenessOutput } from "./watch.ts"
@@ -25,7 +25,7 @@ import { noOverrides } from "./overrides.ts"
 
 export interface InterfaceConfig {
   readonly settings: AnnouncementSettings
-  readonly resources: NodeResources
+  readonly resources: SharedLayer2Resources
   readonly parent: ActorRef<InterfaceReport | LivenessActorReport>
   /** The address table, shared by all interfaces. The parent changes it, and then sends `desired` with the changed addresses. */
   readonly table: ReadonlyMap<Ip, Layer2Address>
@@ -96,7 +96,7 @@ type Self = Context<InterfaceMessage>
 
 /** Delay before new counts are sent to the parent. */
 const flushMs = 2000
-const flushSoonMs = 200
+const urgentFlushMs = 200
 const limitRetryMs = 100
 /** A table change takes effect after this time even if the watch has not replied. */
 const watchLateMs = 50
@@ -112,8 +112,8 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
   },
   start: (config, context) => ({
     config,
-    frameCounter: new FrameCounter((soon) =>
-      context.timers.set("flush", soon ? flushSoonMs : flushMs, { kind: "flush" }),
+    frameCounter: new FrameCounter((isUrgent) =>
+      context.timers.set("flush", isUrgent ? urgentFlushMs : flushMs, { kind: "flush" }),
     ),
     activity: new LinkActivity(),
     desired: undefined,
@@ -140,7 +140,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
       case "overrides":
         return onOverrides(state, message, context)
       case "announce":
-        return announceAgain(state, message.ips, message.mode, context)
+        return reannounce(state, message.ips, message.mode, context)
       case "burst":
         return announce(state, context)
       case "flush":
@@ -272,16 +272,13 @@ function onOverrides(
   return generation === state.generation ? commit(state, overrides, context) : reconcile(state, overrides, [], context)
 }
 
-function announceAgain(
-  state: InterfaceState,
-  ips: readonly Ip[],
-  mode: "burst" | "once",
-  context: Self,
-): InterfaceState {
+function reannounce(state: InterfaceState, ips: readonly Ip[], mode: "burst" | "once", context: Self): InterfaceState {
   const announced = ips.filter((ip) => state.announced.has(ip))
   const nowMs = context.environment.clock.monotonicMs()
   const bursts =
-    mode === "burst" ? restartBursts(state.bursts, announced, nowMs) : addAnnouncements(state.bursts, announced)
+    mode === "burst"
+      ? restartBursts(state.bursts, announced, nowMs)
+      : queueGratuitousAnnouncements(state.bursts, announced)
   return announce({ ...state, bursts }, context)
 }
 

@@ -23,7 +23,7 @@ import {
   buildLayer2Report,
   withMonitoredNodes,
 } from "./report.ts"
-import { NodeResources } from "./node-resources.ts"
+import { SharedLayer2Resources } from "./node-resources.ts"
 import { compileInterfacePattern, type InterfacePattern, decideInterfaceUse, type NamePattern } from "./selection.ts"
 import { countRequests } from "./request-counts.ts"
 import type { ActiveInterface, Layer2State } from "./state.ts"
@@ -75,7 +75,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
     const table: Layer2State["table"] = new Replica()
     return {
       useOf: memoize((link) => decideInterfaceUse(link, exclude).decision),
-      resources: new NodeResources(context.environment.clock, config.maxPacketsPerSecond),
+      resources: new SharedLayer2Resources(context.environment.clock, config.maxPacketsPerSecond),
       settingsOf: settingsOf(config),
       stopWatching: watchLinks(context),
       table,
@@ -140,7 +140,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         return onHandedOver(state, message.name, context)
       case "counted":
         state.totals.add(message.counts)
-        return reportSoon(state, context)
+        return scheduleReport(state, context)
       case "watch-changed":
         if (message.isWatching && state.answering.has(message.name)) state.watching.add(message.name)
         else state.watching.delete(message.name)
@@ -151,7 +151,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
         state.totals.add({ ...noFrameCounts, dropped: message.dropped })
-        return reportSoon(
+        return scheduleReport(
           { ...state, watchReports, livenessTotals: sumLivenessCounts(state.livenessTotals, message.counts) },
           context,
         )
@@ -268,8 +268,8 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     context.log.error("couldn't list interfaces", { op: "getInterfaces", error: links.error.message })
     return { ...state, scannedMs }
   }
-  const judged = links.value.map((link) => ({ link, use: state.useOf(link) }))
-  const wanted = judged.filter(({ use }) => use.arp || use.ndp)
+  const classified = links.value.map((link) => ({ link, use: state.useOf(link) }))
+  const wanted = classified.filter(({ use }) => use.arp || use.ndp)
   state.resources.setLinks(wanted.map(({ link }) => link))
   const names = new Set(wanted.map(({ link }) => link.name))
   for (const [name, { child }] of state.answering) {
@@ -283,26 +283,26 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
     answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp })
   }
-  const present = judged.filter(({ use }) => use.present).map(({ link }) => link.name)
-  const down = judged.filter(({ link, use }) => use.present && !link.up && !link.hasMaster).map(({ link }) => link)
-  const handed = [...state.answering.keys()]
+  const present = classified.filter(({ use }) => use.present).map(({ link }) => link.name)
+  const down = classified.filter(({ link, use }) => use.present && !link.up && !link.hasMaster).map(({ link }) => link)
+  const interfaceNames = [...state.answering.keys()]
     .filter((name) => !names.has(name))
     .reduce(finishInterfaceHandOver, state.handingOver)
   const macs = listAnsweringMacs(answering)
   const next = {
     ...state,
     scannedMs,
-    masters: mapInterfaceMasters(judged.map(({ link }) => link)),
+    masters: mapInterfaceMasters(classified.map(({ link }) => link)),
     present,
     down,
     answering,
     macs,
     watchReports,
-    handingOver: replyIfHandedOver(handed, context),
+    handingOver: replyIfHandedOver(interfaceNames, context),
   }
   state.ownMacs.clear()
   // A bond in the mode balance-alb puts the MACs of its ports into ARP replies.
-  for (const { link, use } of judged) if (use.arp || use.ndp || link.hasMaster) state.ownMacs.add(macTextOf(link))
+  for (const { link, use } of classified) if (use.arp || use.ndp || link.hasMaster) state.ownMacs.add(macTextOf(link))
   for (const [name, now] of answering) {
     if (mode === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }
@@ -345,7 +345,7 @@ function addSubscriber(state: Layer2State, subscriber: ActorRef<Layer2Report>, c
   return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
 }
 
-function reportSoon(state: Layer2State, context: Self): Layer2State {
+function scheduleReport(state: Layer2State, context: Self): Layer2State {
   const sinceMs = context.environment.clock.monotonicMs() - state.reportedMs
   if (sinceMs >= reportPauseMs) return report(state, context)
   context.timers.set("report", reportPauseMs - sinceMs, { kind: "report" })

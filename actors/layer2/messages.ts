@@ -1,6 +1,6 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { LivenessEvent, LivenessCounts, SegmentMember, MonitoredNodes } from "../../cluster/liveness/state.ts"
-import type { MetaSubnets } from "../../cluster/node-meta.ts"
+import type { NodeMetaSubnets } from "../../cluster/node-meta.ts"
 import type { SubscribeKeys } from "../../cluster/messages.ts"
 import type { RequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -30,13 +30,13 @@ export type Layer2Command =
 /** Updates the addresses that this node answers or stands by for. An address that becomes its own is announced. */
 export interface Layer2Table {
   readonly kind: "table"
-  readonly update: StateUpdate<Layer2Header, Ip, Layer2Address>
+  readonly update: StateUpdate<Layer2TableHeader, Ip, Layer2Address>
   /** For a restarted thread: the standby addresses that its predecessor had taken over. */
   readonly taken?: ReadonlySet<Ip>
 }
 
 /** The part of the table that applies to all addresses. */
-export interface Layer2Header {
+export interface Layer2TableHeader {
   readonly livenessConfig?: LivenessConfig
 }
 
@@ -95,9 +95,9 @@ export interface Layer2Report {
   /** The MACs of the interfaces that can answer now. */
   readonly macs?: readonly string[]
   /** The subnets of those interfaces. */
-  readonly subnets?: MetaSubnets
+  readonly subnets?: NodeMetaSubnets
   /** The interfaces that are down, and the subnets that only they reach. Absent if all are up. */
-  readonly down?: { readonly interfaces: readonly string[]; readonly subnets: MetaSubnets["list"] }
+  readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeMetaSubnets["list"] }
   /** The three totals list only the addresses that changed since the last report. A total of 0 removes the address. */
   readonly isPartial?: true
   readonly requestsReceived: Readonly<Record<string, number>>

@@ -16,7 +16,7 @@ const unsolicitedShare = 2 / 3
 export const minPacketsPerSecond = 3
 
 /** The keys and packet budgets that all interfaces of the layer 2 thread share. Mutable. */
-export class NodeResources {
+export class SharedLayer2Resources {
   /** Heartbeat keys. Empty until the gossip actor has sent its keys. */
   keys: HeartbeatKeys = []
   readonly #clock: Environment["clock"]

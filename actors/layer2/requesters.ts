@@ -15,13 +15,13 @@ export interface RecentRequester extends Omit<Requester, "atMs"> {
 }
 
 /** Requesters by service address, newest last. */
-export type Requesters = ReadonlyMap<Ip, readonly Requester[]>
+export type RequestersByAddress = ReadonlyMap<Ip, readonly Requester[]>
 
 /** Maximum number of requesters kept for each address. One of them is the speaker that checks reachability. */
 export const maxRequesters = 8
 
 /** Merges the newer requesters in `more` into `known`. */
-export function addRequesters(known: Map<Ip, readonly Requester[]>, more: Requesters): void {
+export function addRequesters(known: Map<Ip, readonly Requester[]>, more: RequestersByAddress): void {
   for (const [address, newer] of more) {
     const older = (known.get(address) ?? []).filter(({ ip }) => !newer.some((one) => one.ip === ip))
     known.set(address, [...older, ...newer].slice(-maxRequesters))
@@ -30,7 +30,7 @@ export function addRequesters(known: Map<Ip, readonly Requester[]>, more: Reques
 
 /** Returns the recent requesters of `addresses`. */
 export const listRequesters = (
-  requesters: Requesters,
+  requesters: RequestersByAddress,
   addresses: readonly Ip[],
   nowMs: number,
 ): readonly RecentRequester[] =>

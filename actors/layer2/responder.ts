@@ -18,7 +18,7 @@ import type {
 } from "../../supervision/environment.ts"
 import type { FrameCounter } from "./counts.ts"
 import type { LinkActivity } from "./link-activity.ts"
-import type { NodeResources } from "./node-resources.ts"
+import type { SharedLayer2Resources } from "./node-resources.ts"
 
 /** The codecs and log fields of each protocol. */
 const protocols = {
@@ -45,12 +45,12 @@ const protocols = {
 } as const
 export type NeighborProtocol = keyof typeof protocols
 
-export interface ResponderSetup {
+export interface ResponderOptions {
   readonly environment: Environment
   readonly log: Log
   readonly frameCounter: FrameCounter
   readonly activity: LinkActivity
-  readonly resources: NodeResources
+  readonly resources: SharedLayer2Resources
   readonly receive: PacketFilter["receive"] | undefined
   /** Called if handling a frame throws, so that the actor can crash. */
   readonly failed: (error: Error) => void
@@ -76,14 +76,14 @@ export class Responder {
   readonly #name: string
   readonly #macText: string
   readonly #protocol: (typeof protocols)[NeighborProtocol]
-  readonly #setup: ResponderSetup
+  readonly #setup: ResponderOptions
   /** The addresses that need each solicited-node group. */
   readonly #listeners = new NameIndex<Ip>()
   readonly #failedGroups = new Set<Ip>()
   #socket: PacketSocket | undefined
   #errorLoggedMs = Number.NEGATIVE_INFINITY
 
-  constructor(protocol: NeighborProtocol, link: NetworkInterface, setup: ResponderSetup) {
+  constructor(protocol: NeighborProtocol, link: NetworkInterface, setup: ResponderOptions) {
     this.index = link.index
     this.mac = link.mac
     this.#name = link.name
@@ -192,7 +192,7 @@ export class Responder {
       const sender = { senderIP: senderIp, [senderKey]: formatMac(senderMac), responseMAC: this.#macText }
       return { interface: this.#name, ip, ...sender }
     }
-    if (log.debugs !== false) log.debug(`got ${label} request for service IP, sending response`, fields())
+    if (log.isDebugEnabled !== false) log.debug(`got ${label} request for service IP, sending response`, fields())
     const sent = this.#socket?.send(frame)
     if (isInquiry(bytes, senderIp)) this.#recordProbe(ip, bytes, formatMac(senderMac), sent?.ok === true)
     else if (senderIp !== ip) this.#recordRequester(ip, senderIp, senderMac)

@@ -5,14 +5,14 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Verdict } from "../../decisions/verdict.ts"
 
 /** The protocols that this node answers on one interface. */
-export interface InterfaceUse {
+export interface InterfaceProtocols {
   /** False: the configuration excludes the interface, and this node treats it as if it did not exist. */
   readonly present: boolean
   readonly arp: boolean
   readonly ndp: boolean
 }
 
-export type InterfaceReason =
+export type InterfaceSkipReason =
   | { readonly rule: "excluded"; readonly pattern: string }
   /** Administratively down or without carrier. */
   | { readonly rule: "down" }
@@ -31,7 +31,7 @@ const silent = { present: true, arp: false, ndp: false }
 export function decideInterfaceUse(
   link: NetworkInterface,
   exclude: NamePattern | undefined,
-): Verdict<InterfaceUse, InterfaceReason> {
+): Verdict<InterfaceProtocols, InterfaceSkipReason> {
   if (exclude?.test(link.name) === true) {
     return { decision: { ...silent, present: false }, reasons: [{ rule: "excluded", pattern: exclude.source }] }
   }
@@ -40,7 +40,7 @@ export function decideInterfaceUse(
   if (link.noArp) return { decision: silent, reasons: [{ rule: "no-arp" }] }
   const arp = link.broadcast && link.mac.length === 6
   const ndp = link.mac.length === 6 && link.addresses.some(isUsableLinkLocal)
-  const reasons: InterfaceReason[] = []
+  const reasons: InterfaceSkipReason[] = []
   if (!arp) reasons.push({ rule: "no-broadcast" })
   if (!ndp) reasons.push({ rule: "no-link-local" })
   return { decision: { present: true, arp, ndp }, reasons }

@@ -9,13 +9,13 @@ import type { InterfaceMessage, AnnouncementSettings } from "./interface.ts"
 import type {
   Layer2Address,
   Layer2Event,
-  Layer2Header,
+  Layer2TableHeader,
   MonitoredNodesReport,
   Layer2Report,
   LivenessConfig,
 } from "./messages.ts"
-import type { InterfaceUse } from "./selection.ts"
-import type { NodeResources } from "./node-resources.ts"
+import type { InterfaceProtocols } from "./selection.ts"
+import type { SharedLayer2Resources } from "./node-resources.ts"
 import type { LivenessCountsReport } from "./watch.ts"
 
 /** An interface that answers ARP or NDP, and its actor. */
@@ -28,11 +28,11 @@ export interface ActiveInterface {
 
 /** The state of the root actor of the layer 2 thread. */
 export interface Layer2State {
-  readonly useOf: (link: NetworkInterface) => InterfaceUse
-  readonly resources: NodeResources
+  readonly useOf: (link: NetworkInterface) => InterfaceProtocols
+  readonly resources: SharedLayer2Resources
   readonly settingsOf: (name: string) => AnnouncementSettings
   readonly stopWatching: Cancel | undefined
-  readonly table: Replica<Layer2Header, Ip, Layer2Address>
+  readonly table: Replica<Layer2TableHeader, Ip, Layer2Address>
   /** Addresses that the previous thread had taken over. Kept until the next change of the table. */
   readonly takenBefore: ReadonlySet<Ip> | undefined
   /** The interfaces that have a watch. */

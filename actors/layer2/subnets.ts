@@ -1,4 +1,4 @@
-import { hashInterfaceName, type MetaSubnets } from "../../cluster/node-meta.ts"
+import { hashInterfaceName, type NodeMetaSubnets } from "../../cluster/node-meta.ts"
 import { memoize } from "../../common/collections.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import { getAddressBits, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
@@ -7,7 +7,7 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
 /**
  * Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128).
  */
-export function collectSubnets(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): MetaSubnets {
+export function collectSubnets(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): NodeMetaSubnets {
   return { list: [...links].flatMap(subnetsOfLink), complete: true }
 }
 

@@ -9,7 +9,7 @@ import type {
   LivenessCounts,
   SegmentMember,
   MonitoredNodes,
-  SegmentHost,
+  SegmentEnvironment,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
@@ -20,14 +20,14 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { logLivenessEvent } from "./log-event.ts"
 import type { Layer2Event } from "./messages.ts"
 import type { LinkActivity } from "./link-activity.ts"
-import type { NodeResources } from "./node-resources.ts"
+import type { SharedLayer2Resources } from "./node-resources.ts"
 import { LivenessSockets } from "./watch-sockets.ts"
 
 export interface LivenessActorConfig {
   readonly parent: ActorRef<LivenessOutput>
   readonly reporter: ActorRef<LivenessActorReport>
   readonly activity: LinkActivity
-  readonly resources: NodeResources
+  readonly resources: SharedLayer2Resources
   /** Returns true for the MAC of any interface of this node. */
   readonly isOwnMac: (mac: string) => boolean
 }
@@ -83,13 +83,13 @@ export type LivenessMessage =
 
 /** Timeout of a connection to a peer's gossip port. */
 export const portProbeTimeoutMs = 900
-const countSoonMs = 200
+const countDelayMs = 200
 const countIntervalMs = 10_000
 /** Events are logged in batches, so that a thousand log lines do not delay the announcements. */
 const eventBatchSize = 64
 
 /** Connects a `SegmentLiveness` to the sockets and the clock of one interface. Frames and timers bypass the mailbox. */
-class Watch implements SegmentHost {
+class Watch implements SegmentEnvironment {
   readonly #config: LivenessActorConfig
   readonly #context: Context<LivenessMessage>
   readonly #segment: SegmentLiveness
@@ -133,14 +133,14 @@ class Watch implements SegmentHost {
   flush(): void {
     this.#isFlushQueued = false
     const hasNews = this.#hasAnsweringChanged || this.#events.length + this.#announcements.burst.length > 0
-    this.#countWithin(hasNews ? countSoonMs : countIntervalMs)
+    this.#countWithin(hasNews ? countDelayMs : countIntervalMs)
     if (this.#hasAnsweringChanged) this.#publishAnswering()
     for (const mode of ["burst", "once"] as const) {
       const ips = this.#announcements[mode].splice(0)
       if (ips.length > 0) this.#context.send(this.#config.parent, { kind: "announce", ips, mode })
     }
     for (const event of this.#events.splice(0, eventBatchSize)) this.#log(event)
-    if (this.#events.length > 0) this.#flushSoon()
+    if (this.#events.length > 0) this.#scheduleFlush()
   }
 
   count(): void {
@@ -198,7 +198,7 @@ class Watch implements SegmentHost {
     )
   }
 
-  resolve(ip: Ip, mac: string | undefined): ReturnType<SegmentHost["resolve"]> {
+  resolve(ip: Ip, mac: string | undefined): ReturnType<SegmentEnvironment["resolve"]> {
     if (!this.#config.resources.trySend("request", this.#current?.desired.mac ?? "")) return "limited"
     return this.#sockets?.resolve(ip, mac) === true ? "sent" : "failed"
   }
@@ -221,12 +221,12 @@ class Watch implements SegmentHost {
 
   announce(ip: Ip, mode: "burst" | "once"): void {
     this.#announcements[mode].push(ip)
-    this.#flushSoon()
+    this.#scheduleFlush()
   }
 
   onAnsweringChange(): void {
     this.#hasAnsweringChanged = true
-    this.#flushSoon()
+    this.#scheduleFlush()
   }
 
   onNodesChange(nodes: MonitoredNodes): void {
@@ -234,18 +234,18 @@ class Watch implements SegmentHost {
     if (name === undefined || isDeepStrictEqual(nodes, this.#nodes)) return
     this.#nodes = nodes
     this.#context.send(this.#config.reporter, { kind: "interface-nodes", name, nodes })
-    this.#countWithin(countSoonMs)
+    this.#countWithin(countDelayMs)
   }
 
   report(event: LivenessEvent): void {
     this.#events.push(event)
-    this.#flushSoon()
+    this.#scheduleFlush()
   }
 
   countDrop(reason: string): void {
     this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
     // Another cluster on the same segment sends unauthenticated heartbeats all the time.
-    this.#countWithin(reason === "unauthenticated-heartbeat" ? countIntervalMs : countSoonMs)
+    this.#countWithin(reason === "unauthenticated-heartbeat" ? countIntervalMs : countDelayMs)
   }
 
   #openSockets(on: LivenessDesiredState): void {
@@ -299,7 +299,7 @@ class Watch implements SegmentHost {
     }
   }
 
-  #flushSoon(): void {
+  #scheduleFlush(): void {
     if (this.#isFlushQueued) return
     this.#isFlushQueued = true
     this.#context.send(this.#context.self, { kind: "flush" })

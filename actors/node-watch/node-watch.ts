@@ -5,7 +5,7 @@ import {
   applyProbeResults,
   applyHeartbeats,
   planProbeRound,
-  type NodeWatch,
+  type NodeWatchSchedule,
   initialNodeWatch,
   type ProbeRound,
   withNodes,
@@ -53,7 +53,7 @@ type Message =
 interface NodeWatchState {
   readonly config: NodeWatchConfig
   readonly nodes: Map<string, NodeFacts>
-  watch: NodeWatch
+  watch: NodeWatchSchedule
   /** The next round and its start time. Undefined during a round, and before the Nodes are listed. */
   planned: { readonly probeRound: ProbeRound; readonly atMs: number } | undefined
   /** The running round. */
@@ -189,12 +189,12 @@ function startRound(state: NodeWatchState, context: Context<Message>): void {
 
 function sendProbes({ config, nodes, probeRound, answered, portOf, round }: NodeWatchState, context: Context<Message>) {
   if (probeRound === undefined) return
-  const { routine: quiet, others } = config.ports
+  const { routine, others } = config.ports
   for (const name of probeRound.nodes) {
     const node = nodes.get(name)
     if (node === undefined || answered.has(name)) continue
-    const known = portOf.get(name) ?? quiet
-    const ports = probeRound.isThorough ? [known, ...[quiet, ...others].filter((port) => port !== known)] : [known]
+    const known = portOf.get(name) ?? routine
+    const ports = probeRound.isThorough ? [known, ...[routine, ...others].filter((port) => port !== known)] : [known]
     for (const address of node.internalIPs)
       for (const port of ports)
         probeKernel(context.environment.network, { address, port, timeoutMs: nodeProbeTimeoutMs }, () =>

@@ -1,4 +1,4 @@
-import { selectsAny } from "../../config/selector.ts"
+import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { Peer } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { toBfdSessionKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
@@ -8,7 +8,7 @@ import type { BfdPathStates, SessionReport } from "../session/messages.ts"
 export type BfdSessionsByPeer = ReadonlyMap<string, DesiredBfdSession>
 
 /** The discovered link-local address of each unnumbered peer, by peer name. */
-export type DiscoveredRouters = ReadonlyMap<string, string>
+export type RouterAddressByPeer = ReadonlyMap<string, string>
 
 /**
  * Returns the BFD session of each peer with a profile. An unnumbered peer has none until its address is discovered. As
@@ -17,13 +17,13 @@ export type DiscoveredRouters = ReadonlyMap<string, string>
 export function selectBfdSessions(
   peers: readonly Peer[],
   labels: Readonly<Record<string, string>>,
-  found: DiscoveredRouters,
+  found: RouterAddressByPeer,
 ): BfdSessionsByPeer {
   const watched = new Map<string, DesiredBfdSession>()
   for (const { name, session, bfd, nodeSelectors, multihop = false } of peers) {
     const { sourceAddress, interface: device, vrf, myASN, peerASN } = session
     const address = device === undefined ? session.address : found.get(name)
-    if (bfd === undefined || address === undefined || !selectsAny(nodeSelectors, labels)) continue
+    if (bfd === undefined || address === undefined || !isEmptyOrMatchesAny(nodeSelectors, labels)) continue
     const internal = peerASN === "internal" || peerASN === myASN
     const desired: DesiredBfdSession = omitUndefined({
       peer: address,
@@ -40,7 +40,10 @@ export function selectBfdSessions(
 }
 
 /** Adds newly discovered addresses. They stay when a BGP session goes down, so that BFD detects the router's return. */
-export function addDiscoveredRouters(known: DiscoveredRouters, sessions: readonly SessionReport[]): DiscoveredRouters {
+export function addRouterAddresses(
+  known: RouterAddressByPeer,
+  sessions: readonly SessionReport[],
+): RouterAddressByPeer {
   const discovered = sessions.flatMap(({ name, transport: { interface: device, remote } }) =>
     device !== undefined && remote.address !== device && known.get(name) !== remote.address
       ? [[name, remote.address] as const]

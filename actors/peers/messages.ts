@@ -47,7 +47,7 @@ export interface BgpSettings {
 }
 
 /** Reports to `/speaker` which threads have to run. */
-export interface ThreadDemand {
+export interface RequiredBgpThreads {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */

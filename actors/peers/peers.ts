@@ -10,14 +10,14 @@ import type { ReportsCommand } from "../reports/messages.ts"
 import type { BgpCommand, BgpReport, BfdPathStates, PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
 import {
   listBfdSessions,
-  type DiscoveredRouters,
-  addDiscoveredRouters,
+  type RouterAddressByPeer,
+  addRouterAddresses,
   mapBfdPathStates,
   type BfdSessionsByPeer,
   selectBfdSessions,
 } from "./bfd-paths.ts"
 import { logPeerChange, diffPeers } from "./changes.ts"
-import type { RoutesUpdate, BgpSettings, BgpThread, ThreadDemand, PeersCommand, PeersStatus } from "./messages.ts"
+import type { RoutesUpdate, BgpSettings, BgpThread, RequiredBgpThreads, PeersCommand, PeersStatus } from "./messages.ts"
 import { selectDesiredPeers, type SecretAccess } from "./sessions.ts"
 import { summarizeSessionStates, type SessionStates, buildSessionStates } from "./session-states.ts"
 
@@ -30,7 +30,7 @@ export interface PeersConfig {
   /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** Starts and stops the threads, and keeps the desired state across restarts of this actor. */
-  readonly stateHolder: ActorRef<ThreadDemand | PeersUpdate>
+  readonly stateHolder: ActorRef<RequiredBgpThreads | PeersUpdate>
   readonly secrets?: SecretAccess
 }
 
@@ -44,7 +44,7 @@ interface PeersState {
   readonly desired: DesiredState<PeerList, string, PrefixRoutes>
   /** Undefined before the announcer's first update. Until then the BFD thread keeps its sessions. */
   readonly watched: BfdSessionsByPeer | undefined
-  readonly found: DiscoveredRouters
+  readonly found: RouterAddressByPeer
   readonly paths: BfdPathStates
   readonly bgp: BgpReport | undefined
   readonly bfd: BfdReport | undefined
@@ -105,7 +105,7 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
         if (state.config.history !== undefined) context.send(state.config.history, message)
         return scheduleWrite(
           publishBfdSessions(
-            { ...state, bgp: message, found: addDiscoveredRouters(state.found, message.sessions) },
+            { ...state, bgp: message, found: addRouterAddresses(state.found, message.sessions) },
             context,
           ),
           context,

@@ -1,4 +1,4 @@
-import { selectsAny } from "../../config/selector.ts"
+import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { Peer, PeerSession } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { PeerList, SessionSettings } from "../session/messages.ts"
@@ -21,7 +21,7 @@ export function selectDesiredPeers(
 ): PeerList {
   return (
     peers
-      .filter(({ nodeSelectors }) => selectsAny(nodeSelectors, labels))
+      .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, labels))
       .map((peer) => (secrets === "speaker" ? withText(peer) : withReference(peer)))
       // Skip a peer whose password cannot be read, so that its session never starts unauthenticated.
       .filter(({ passwordUnread }) => passwordUnread !== true)

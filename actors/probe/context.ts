@@ -9,13 +9,13 @@ import type {
 import type { HostPort, NetworkError, NetworkInterface, Environment } from "../../supervision/environment.ts"
 import { decideInterfaceUse, type NamePattern } from "../layer2/selection.ts"
 import type { ProbeSubject } from "./messages.ts"
-import type { RequestBudget } from "./request-budget.ts"
+import type { ProbeRateLimiter } from "./request-budget.ts"
 
 /** The input of every probe. */
 export interface ProbeContext {
   readonly environment: Environment
   readonly host: HostPort
-  readonly budget: RequestBudget
+  readonly budget: ProbeRateLimiter
   readonly subject: ProbeSubject
   readonly links: readonly ProbeLink[]
 }

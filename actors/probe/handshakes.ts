@@ -1,7 +1,7 @@
 import type { ConnectionAttempt, PortObservation, ProbeResult } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
-import { type ProbeResponse, decodeProbeResponse, type Flow } from "../../protocols/tcp/answer.ts"
+import { type ProbeResponse, decodeProbeResponse, type TcpFlow } from "../../protocols/tcp/answer.ts"
 import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
 import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess, roundMs } from "./context.ts"
@@ -176,7 +176,7 @@ export function classifyHandshakeResponse(
   return segment.syn ? { outcome: "accepted", mac: formatMac(mac) } : undefined
 }
 
-const sameFlow = (a: Flow, b: Flow): boolean =>
+const sameFlow = (a: TcpFlow, b: TcpFlow): boolean =>
   a.source === b.source &&
   a.destination === b.destination &&
   a.sourcePort === b.sourcePort &&

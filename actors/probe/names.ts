@@ -1,4 +1,4 @@
-import type { ProbeValues, NeighborExchange, Observations } from "../../diagnosis/observations.ts"
+import type { ObservationByProbe, NeighborExchange, Observations } from "../../diagnosis/observations.ts"
 
 /** Adds the node name to each ARP or NDP reply. `nodeOf` returns undefined for a MAC outside the cluster. */
 export function addNodeNames(
@@ -13,7 +13,7 @@ export function addNodeNames(
       return node === undefined ? reply : { ...reply, node }
     }),
   })
-  const answerer = (observation: ProbeValues["answerers"][number]): ProbeValues["answerers"][number] => ({
+  const answerer = (observation: ObservationByProbe["answerers"][number]): ObservationByProbe["answerers"][number] => ({
     ...observation,
     byBroadcast: named(observation.byBroadcast),
     ...(observation.byUnicast && { byUnicast: named(observation.byUnicast) }),

@@ -1,17 +1,17 @@
-import type { ProbeValues, ProbeResult, Observations } from "../../diagnosis/observations.ts"
+import type { ObservationByProbe, ProbeResult, Observations } from "../../diagnosis/observations.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { describeThrown } from "../../supervision/describe.ts"
 import { compileInterfacePattern, type NamePattern } from "../layer2/selection.ts"
 import { failAllProbes, toProbeFailure, listProbeLinks, type ProbeContext } from "./context.ts"
 import type { ObserverRequest, ObserverProbeName } from "./messages.ts"
-import { probeAnswerers } from "./probes/answerers.ts"
+import { probeAddressResolution } from "./probes/answerers.ts"
 import { probeEndpoints } from "./probes/endpoints.ts"
 import { probeInterfaces } from "./probes/interfaces.ts"
 import { probeRouters } from "./probes/routers.ts"
 import { probeSessions } from "./probes/sessions.ts"
 import { probeIngress, probeNextHop } from "./probes/ingress.ts"
 import { probeReturnPath } from "./probes/return-path.ts"
-import { RequestBudget } from "./request-budget.ts"
+import { ProbeRateLimiter } from "./request-budget.ts"
 
 /** The configuration of the probe thread. It must be structured-cloneable. */
 export interface ObserverConfig {
@@ -21,16 +21,16 @@ export interface ObserverConfig {
 
 interface ObserverState {
   readonly exclude: NamePattern | undefined
-  readonly budget: RequestBudget
+  readonly budget: ProbeRateLimiter
 }
 
 const probeNames: {
   readonly [Name in ObserverProbeName]: (
     context: ProbeContext,
-  ) => ProbeResult<ProbeValues[Name]> | Promise<ProbeResult<ProbeValues[Name]>>
+  ) => ProbeResult<ObservationByProbe[Name]> | Promise<ProbeResult<ObservationByProbe[Name]>>
 } = {
   interfaces: probeInterfaces,
-  answerers: probeAnswerers,
+  answerers: probeAddressResolution,
   ingress: probeIngress,
   nextHop: probeNextHop,
   routers: probeRouters,
@@ -44,7 +44,7 @@ export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest
   kind: "observer",
   start({ excludeInterfaces }, { environment }) {
     const exclude = compileInterfacePattern("excludeInterfaces", excludeInterfaces)
-    return { exclude: exclude.ok ? exclude.value : undefined, budget: new RequestBudget(environment.timers) }
+    return { exclude: exclude.ok ? exclude.value : undefined, budget: new ProbeRateLimiter(environment.timers) }
   },
   receive(state, message, context) {
     // Requests run concurrently.

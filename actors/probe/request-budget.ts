@@ -5,7 +5,7 @@ const maxRequestsPerSecond = 4
 const maxQueueLength = 15 * maxRequestsPerSecond
 
 /** Limits the ARP and NDP requests of all probes of this node, over all interfaces, in any one second. */
-export class RequestBudget {
+export class ProbeRateLimiter {
   readonly #timers: Environment["timers"]
   readonly #queue: (() => void)[] = []
   #available = maxRequestsPerSecond

@@ -23,8 +23,8 @@ export function buildProbeSubject(
     ),
   )
   // Local endpoints come first, so that the limit does not cut them off.
-  const here = (endpoint: EndpointTarget) => Number(endpoint.node === nodeName)
-  endpoints.sort((a, b) => here(b) - here(a))
+  const rankLocal = (endpoint: EndpointTarget) => Number(endpoint.node === nodeName)
+  endpoints.sort((a, b) => rankLocal(b) - rankLocal(a))
   return omitUndefined({
     addresses: known.addresses.slice(0, maxAddresses),
     ports: known.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),

@@ -13,7 +13,7 @@ export interface LastServiceReport {
 export const noServiceReport: LastServiceReport = { findings: [], atMs: Number.NEGATIVE_INFINITY, left: 0 }
 
 /** The renewal interval. The controller ignores a report that is not renewed. */
-const reportAgainMs = 15_000
+const repeatReportMs = 15_000
 
 /** Writes the ServiceReport if the findings changed, and every 15 seconds while there are any. */
 export function reportFindings(
@@ -29,7 +29,7 @@ export function reportFindings(
       reported: findings.length,
       left,
     })
-  const isDue = findings.length > 0 && nowMs - before.atMs >= reportAgainMs
+  const isDue = findings.length > 0 && nowMs - before.atMs >= repeatReportMs
   if (!isDue && isDeepStrictEqual(findings, before.findings)) return { ...before, left }
   api.reportServices({ nodeName: self, findings })
   return { findings, atMs: nowMs, left }

@@ -8,10 +8,10 @@ import {
   type FailureSummary,
 } from "../../diagnosis/first-line.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
-import type { ReportedService, NetworkState } from "./messages.ts"
+import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 
 /** This node's counters at the time when each Service was reported unreachable. */
-export type CounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
+export type RequestCounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
 
 interface CounterSample {
   readonly atMs: number
@@ -34,13 +34,13 @@ export const isReportedUnreachable = (service: ReportedService | undefined): boo
  * whether requests or replies are lost.
  */
 export function findLeaderProblems(
-  before: CounterBaselines,
+  before: RequestCounterBaselines,
   /** The Services for which `isReportedUnreachable` holds. */
   concerned: ReadonlyMap<ServiceKey, ReportedService>,
-  { counters }: Pick<NetworkState, "counters">,
+  { counters }: Pick<Layer2NetworkState, "counters">,
   self: string,
   nowMs: number,
-): { readonly baselines: CounterBaselines; readonly findings: readonly ServiceFinding[] } {
+): { readonly baselines: RequestCounterBaselines; readonly findings: readonly ServiceFinding[] } {
   const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
   const baselines = new Map<ServiceKey, CounterSample>()

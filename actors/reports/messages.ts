@@ -10,18 +10,18 @@ export type ReportsCommand =
   | PeersUpdate
   /** The state of the sessions with these peers. */
   | { readonly kind: "sessions"; readonly sessions: readonly SessionReport[] }
-  | NetworkState
+  | Layer2NetworkState
   /** Forwarded from the layer 2 thread. */
   | Layer2Event
 
 /** Updates the Services that this node may announce. */
 export interface ServicesUpdate {
   readonly kind: "services"
-  readonly update: StateUpdate<ServicesHeader, ServiceKey, ReportedService>
+  readonly update: StateUpdate<ServicesUpdateHeader, ServiceKey, ReportedService>
 }
 
 /** The part of a `ServicesUpdate` that belongs to no Service. */
-export interface ServicesHeader {
+export interface ServicesUpdateHeader {
   /** No ServiceL2Status is changed until this is true, because the layer 2 thread may still use an older table. */
   readonly hasLayer2Table: boolean
 }
@@ -43,7 +43,7 @@ export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"
 }
 
 /** The state of gossip, layer 2 and the witness from which findings are derived. */
-export interface NetworkState {
+export interface Layer2NetworkState {
   readonly kind: "neighbours"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>

@@ -1,12 +1,12 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { formatSummaryLine, summarizeLostReplies } from "../../diagnosis/first-line.ts"
-import type { ReportedService, NetworkState } from "./messages.ts"
+import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 
 /** Returns a finding for each Service whose leader does not reply to probes. */
 export const findSilentLeaders = (
   services: ReadonlyMap<ServiceKey, ReportedService>,
-  { silentLeaders }: Pick<NetworkState, "silentLeaders">,
+  { silentLeaders }: Pick<Layer2NetworkState, "silentLeaders">,
 ): readonly ServiceFinding[] =>
   silentLeaders.size === 0
     ? []

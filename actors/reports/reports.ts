@@ -5,9 +5,9 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import { type SplitBrains, recordSplitBrain, renewSplitBrains, toSplitBrainFindings } from "./split-brains.ts"
-import { type CounterBaselines, isReportedUnreachable, findLeaderProblems } from "./leader-findings.ts"
+import { type RequestCounterBaselines, isReportedUnreachable, findLeaderProblems } from "./leader-findings.ts"
 import { noServiceReport, type LastServiceReport, reportFindings } from "./findings.ts"
-import type { ReportedService, NetworkState, ReportsCommand } from "./messages.ts"
+import type { ReportedService, Layer2NetworkState, ReportsCommand } from "./messages.ts"
 import { ServiceStatuses } from "./service-statuses.ts"
 import { noSessionOutages, type SessionOutages, findSessionProblems, updateSessionOutages } from "./sessions.ts"
 import { describeWitnessConflict } from "./split-texts.ts"
@@ -26,7 +26,7 @@ interface ReportsState {
   readonly statuses: ServiceStatuses
   /** The deadline for writing status objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
-  readonly neighbours: NetworkState
+  readonly neighbours: Layer2NetworkState
   readonly sessions: SessionOutages
   /** The Services that had no BGP session at `sessionsCheckedMs`. */
   readonly withoutSession: readonly ServiceFinding[]
@@ -35,7 +35,7 @@ interface ReportsState {
   readonly reported: LastServiceReport
   /** The Services that this node announces and that are reported unreachable. */
   readonly unreachable: Map<ServiceKey, ReportedService>
-  readonly baselines: CounterBaselines
+  readonly baselines: RequestCounterBaselines
   readonly startedMs: number
   /** The time when findings were last computed. */
   readonly checkedMs: number
@@ -43,7 +43,7 @@ interface ReportsState {
   readonly isCheckScheduled: boolean
 }
 
-const initialNetworkState: NetworkState = {
+const initialNetworkState: Layer2NetworkState = {
   kind: "neighbours",
   liveMembers: new Set(),
   yielded: [],
@@ -164,7 +164,7 @@ function onLayer2Event(state: ReportsState, message: Layer2Event, context: Conte
   )
 }
 
-function onNetworkState(state: ReportsState, neighbours: NetworkState, context: Context<Message>): ReportsState {
+function onNetworkState(state: ReportsState, neighbours: Layer2NetworkState, context: Context<Message>): ReportsState {
   const { config } = state
   const known = new Set(state.neighbours.conflicts.map(keyOf))
   const changes = neighbours.conflicts.filter(
@@ -191,10 +191,10 @@ function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, mes
 /** Schedules a check while a problem exists or is still reported. A running timer is not reset. */
 function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsState {
   if (state.isCheckScheduled) return state
-  const { splits, reported, neighbours, withoutSession, unreachable: ours, startedMs, checkedMs } = state
+  const { splits, reported, neighbours, withoutSession, unreachable: own, startedMs, checkedMs } = state
   const { yielded, silentLeaders, conflicts } = neighbours
   const contested = conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined)
-  const sizes = [splits.size, yielded.length, silentLeaders.size, ours.size, contested.length, withoutSession.length]
+  const sizes = [splits.size, yielded.length, silentLeaders.size, own.size, contested.length, withoutSession.length]
   if (reported.findings.length === 0 && sizes.every((count) => count === 0)) return state
   const nowMs = context.environment.clock.monotonicMs()
   const dueMs = Math.max(nowMs + checkDelayMs, checkedMs + checkIntervalMs, startedMs + firstCheckMs)

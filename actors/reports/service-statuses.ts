@@ -5,14 +5,14 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { Replica } from "../../supervision/desired-state.ts"
 import type { PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
-import type { ReportedService, ServicesHeader, ServicesUpdate } from "./messages.ts"
+import type { ReportedService, ServicesUpdateHeader, ServicesUpdate } from "./messages.ts"
 
 type Kind = DesiredServiceStatuses["kind"]
 type Sender = Pick<Context<never>, "send">
 
 /** Replicates the Services and routes of this node, and derives ServiceL2Status and ServiceBGPStatus from them. */
 export class ServiceStatuses {
-  readonly #services = new Replica<ServicesHeader, ServiceKey, ReportedService>()
+  readonly #services = new Replica<ServicesUpdateHeader, ServiceKey, ReportedService>()
   readonly #routes = new Replica<PeerList, string, PrefixRoutes>()
   readonly #byAddress = new NameIndex<string>()
   readonly #byPrefix = new NameIndex<string>()

@@ -2,7 +2,7 @@ import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import { splitBrainCondition } from "../../decisions/service-conditions.ts"
-import type { ReportedService, NetworkState } from "./messages.ts"
+import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 import { describeWitnessConflict, describeGossipSplit, type SplitBrainRecord } from "./split-texts.ts"
 
 /** The current split brains, by reason, address and node. */
@@ -19,7 +19,7 @@ const keyOf = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "n
 export function recordSplitBrain(
   known: SplitBrains,
   { event, interface: name, mac: ownMac }: Layer2Event,
-  { liveMembers }: NetworkState,
+  { liveMembers }: Layer2NetworkState,
   self: string,
   nowMs: number,
 ): SplitBrains {
@@ -46,7 +46,7 @@ function addSplits(known: SplitBrains, more: readonly SplitBrainRecord[]): Split
 /** Renews the split brains that persist, and drops the expired ones. */
 export function renewSplitBrains(
   before: SplitBrains,
-  { conflicts, macs, yielded, liveMembers }: NetworkState,
+  { conflicts, macs, yielded, liveMembers }: Layer2NetworkState,
   self: string,
   nowMs: number,
 ): SplitBrains {
@@ -58,15 +58,13 @@ export function renewSplitBrains(
     ]
   })
   const left = new Set(yielded)
-  const lasting = [...before.values()].flatMap((split) =>
+  const ongoing = [...before.values()].flatMap((split) =>
     split.reason === "GossipSplit" && left.has(split.ip) && !liveMembers.has(split.node)
       ? [{ ...split, lastSeenMs: nowMs }]
       : [],
   )
   return new Map(
-    [...addSplits(before, [...byWitness, ...lasting])].filter(
-      ([, { lastSeenMs: seenMs }]) => nowMs - seenMs < expiryMs,
-    ),
+    [...addSplits(before, [...byWitness, ...ongoing])].filter(([, { lastSeenMs }]) => nowMs - lastSeenMs < expiryMs),
   )
 }
 
@@ -74,7 +72,7 @@ export function renewSplitBrains(
 export function toSplitBrainFindings(
   known: SplitBrains,
   services: ReadonlyMap<ServiceKey, ReportedService>,
-  neighbours: NetworkState,
+  neighbours: Layer2NetworkState,
 ): readonly ServiceFinding[] {
   const yielded = new Set(neighbours.yielded)
   if (known.size === 0 && yielded.size === 0) return []

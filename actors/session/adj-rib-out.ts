@@ -21,7 +21,7 @@ export interface AdjRibOut {
   readonly sent: Map<string, string>
   readonly pending: Iterator<RibOutUpdate> | undefined
   /** The socket's buffer is full, until the connection reports `drained`. */
-  readonly blocked: boolean
+  readonly isBlocked: boolean
   /** Families that get an End-of-RIB marker after the pending UPDATEs. */
   readonly endOfRibDue: readonly Family[]
   /** Families that get an End of Route Refresh marker after the pending UPDATEs (RFC 7313). */
@@ -49,7 +49,7 @@ export const createAdjRibOut = (context: RouteContext, endOfRibDue: readonly Fam
   context,
   sent: new Map(),
   pending: undefined,
-  blocked: false,
+  isBlocked: false,
   endOfRibDue,
   refreshEndDue: [],
   lastRefresh: new Map(),
@@ -63,8 +63,8 @@ export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[
   const { context, sent } = rest
   const diff = diffRibOut(routes, sent, context, before)
   const { refused, wanted, whole } = diff
-  const aimed = whole === undefined ? {} : { baseline: whole }
-  return { ...rest, ...aimed, pending: buildUpdates(diff, context), refused, wanted }
+  const baseline = whole === undefined ? {} : { baseline: whole }
+  return { ...rest, ...baseline, pending: buildUpdates(diff, context), refused, wanted }
 }
 
 /**
@@ -89,7 +89,7 @@ export function markForRefresh(
 /** Sends one batch of pending UPDATEs. Stops early if the socket's buffer is full. */
 export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): UpdateBatchResult {
   const { pending, sent, endOfRibDue, refreshEndDue } = ribOut
-  if (pending === undefined || ribOut.blocked) return { ribOut, updatesSent: 0, hasMore: false }
+  if (pending === undefined || ribOut.isBlocked) return { ribOut, updatesSent: 0, hasMore: false }
   let updatesSent = 0
   while (updatesSent < updatesPerBatch) {
     const next = pending.next()
@@ -108,7 +108,7 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
       if (next.value.key === undefined) sent.delete(text)
       else sent.set(text, next.value.key)
     }
-    if (!taken) return { ribOut: { ...ribOut, blocked: true }, updatesSent, hasMore: false }
+    if (!taken) return { ribOut: { ...ribOut, isBlocked: true }, updatesSent, hasMore: false }
   }
   return { ribOut, updatesSent, hasMore: true }
 }

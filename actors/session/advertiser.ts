@@ -6,11 +6,11 @@ import { describeNetworkError } from "./network-error.ts"
 import { isUnnumbered } from "./transport.ts"
 
 /** The interface on which to send Router Advertisements. FRR discovers unnumbered neighbors through them. */
-export interface AdvertiserConfig {
+export interface RouterAdvertiserConfig {
   readonly device: string
 }
 
-export interface AdvertiseMessage {
+export interface RouterAdvertiserMessage {
   readonly kind: "advertise"
 }
 
@@ -32,24 +32,24 @@ const maxIntervalMs = 10_000
 /** Retry delay while the link is down or its address is tentative. */
 const retryMs = 1_000
 
-export const advertiserActor: Actor<AdvertiserConfig, AdvertiserState, AdvertiseMessage> = {
+export const routerAdvertiserActor: Actor<RouterAdvertiserConfig, AdvertiserState, RouterAdvertiserMessage> = {
   kind: "router-advertiser",
   start: ({ device }, context) => advertise({ device, sent: 0 }, context),
   receive: (state, _message, context) => advertise(state, context),
 }
 
-function advertise(state: AdvertiserState, context: Context<AdvertiseMessage>): AdvertiserState {
+function advertise(state: AdvertiserState, context: Context<RouterAdvertiserMessage>): AdvertiserState {
   const { device } = state
   const { network, random } = context.environment
   const outcome = network.sendToAllNodes?.(device, encodeRouterAdvertisement())
   if (outcome === undefined) return state
-  const again = (delayMs: number): void => context.timers.set("retry", delayMs, { kind: "advertise" })
+  const scheduleNext = (delayMs: number): void => context.timers.set("retry", delayMs, { kind: "advertise" })
   if (!outcome.ok) {
     const error = describeNetworkError(outcome.error)
     if (error !== state.error) {
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
-    again(retryMs)
+    scheduleNext(retryMs)
     // Restart the initial burst, because neighbors may have expired this node.
     return { device, sent: 0, error }
   }
@@ -58,29 +58,29 @@ function advertise(state: AdvertiserState, context: Context<AdvertiseMessage>): 
   }
   const sent = Math.min(state.sent + 1, initialAdvertisements)
   const spreadMs = (random.u32() / 2 ** 32) * (maxIntervalMs - minIntervalMs)
-  again(sent < initialAdvertisements ? initialIntervalMs : minIntervalMs + spreadMs)
+  scheduleNext(sent < initialAdvertisements ? initialIntervalMs : minIntervalMs + spreadMs)
   return { device, sent }
 }
 
 /** Advertiser actors by interface name. */
-export type Advertisers = ReadonlyMap<string, ActorRef<AdvertiseMessage>>
+export type RouterAdvertisers = ReadonlyMap<string, ActorRef<RouterAdvertiserMessage>>
 
 /** Starts and stops actors, so that each interface with an unnumbered peer has one. */
-export function reconcileAdvertisers<M>(
-  advertisers: Advertisers,
+export function reconcileRouterAdvertisers<M>(
+  advertisers: RouterAdvertisers,
   peers: readonly DesiredPeer[],
   context: Context<M>,
-): Advertisers {
+): RouterAdvertisers {
   if (context.environment.network.sendToAllNodes === undefined) return advertisers
   const devices = new Set(peers.flatMap(({ session }) => (isUnnumbered(session) ? [session.address] : [])))
-  const next = new Map<string, ActorRef<AdvertiseMessage>>()
+  const next = new Map<string, ActorRef<RouterAdvertiserMessage>>()
   for (const [device, ref] of advertisers) {
     if (devices.has(device)) next.set(device, ref)
     else context.stop(ref)
   }
   for (const device of devices) {
     // The colon avoids a clash with the name of a BGPPeer.
-    const spec = { id: `advertiser:${device}`, actor: advertiserActor, config: { device } }
+    const spec = { id: `advertiser:${device}`, actor: routerAdvertiserActor, config: { device } }
     if (!next.has(device)) next.set(device, context.spawn(spec))
   }
   return next

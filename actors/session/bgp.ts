@@ -3,15 +3,22 @@ import { createCease } from "../../protocols/bgp/notification.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { type Advertisers, reconcileAdvertisers } from "./advertiser.ts"
-import type { BgpCommand, BgpReport, DesiredPeer, KernelReport, BfdPathStates, SessionReport } from "./messages.ts"
-import { type KernelNotice, kernelRoutesActor, type KernelRoutesMessage } from "./kernel-routes.ts"
+import { type RouterAdvertisers, reconcileRouterAdvertisers } from "./advertiser.ts"
+import type {
+  BgpCommand,
+  BgpReport,
+  DesiredPeer,
+  KernelRoutesReport,
+  BfdPathStates,
+  SessionReport,
+} from "./messages.ts"
+import { type KernelRoutesEvent, kernelRoutesActor, type KernelRoutesMessage } from "./kernel-routes.ts"
 import type { PeerImports } from "./kernel-plan.ts"
-import type { ListenerNotice } from "./listener.ts"
+import type { ListenerEvent } from "./listener.ts"
 import { type Listeners, reconcileListeners } from "./listeners.ts"
 import { noRoutes } from "./routes-report.ts"
 import { peerActor } from "./peer.ts"
-import type { PeerMessage, PeerNotice } from "./peer-state.ts"
+import type { PeerMessage, PeerEvent } from "./peer-state.ts"
 import { PeerTable } from "./peer-table.ts"
 import { defaultConnectBackoff, type ConnectBackoff } from "./settings.ts"
 
@@ -28,9 +35,9 @@ export interface BgpConfig {
 
 type Message =
   | BgpCommand
-  | PeerNotice
-  | ListenerNotice
-  | KernelNotice
+  | PeerEvent
+  | ListenerEvent
+  | KernelRoutesEvent
   | { readonly kind: "kernel-started" }
   | { readonly kind: "listener-started"; readonly id: string }
   | { readonly kind: "peer-started"; readonly name: string }
@@ -42,9 +49,9 @@ interface PeerEntry {
   readonly ref: ActorRef<PeerMessage>
   readonly desired: DesiredPeer
   /** The actor has started, and no exit has been reported. */
-  readonly alive: boolean
+  readonly isAlive: boolean
   /** The session is closing. Its actor is stopped afterwards. */
-  readonly closing: boolean
+  readonly isClosing: boolean
   readonly report?: SessionReport
   /** Routes imported from the peer. Absent if there are none. */
   readonly imports?: PeerImports
@@ -58,9 +65,9 @@ interface BgpState {
   readonly peers: ReadonlyMap<string, PeerEntry>
   readonly table: PeerTable
   readonly listeners: Listeners
-  readonly advertisers: Advertisers
+  readonly advertisers: RouterAdvertisers
   /** The actor that installs imported routes. Absent if this thread does not change the kernel's routing. */
-  readonly kernel?: { readonly ref: ActorRef<KernelRoutesMessage>; readonly report?: KernelReport }
+  readonly kernel?: { readonly ref: ActorRef<KernelRoutesMessage>; readonly report?: KernelRoutesReport }
   readonly paths: BfdPathStates
   readonly subscribers: readonly ActorRef<BgpReport>[]
   readonly lastReportMs: number
@@ -106,11 +113,12 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
         return state.shutdown === undefined && peers !== undefined ? setPeers(state, peers, context) : state
       }
       case "paths":
-        for (const [name, { ref, alive }] of state.peers) if (alive) sendPathState(message.paths, name, ref, context)
+        for (const [name, { ref, isAlive: alive }] of state.peers)
+          if (alive) sendPathState(message.paths, name, ref, context)
         return { ...state, paths: message.paths }
       case "routes": {
         const entry = state.peers.get(message.name)
-        if (entry?.alive === true) context.send(entry.ref, { kind: "routes", replyTo: message.replyTo })
+        if (entry?.isAlive === true) context.send(entry.ref, { kind: "routes", replyTo: message.replyTo })
         else context.send(message.replyTo, noRoutes)
         return state
       }
@@ -129,13 +137,13 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
       case "kernel": {
         const { kernel } = state
         if (kernel === undefined) return state
-        return reportSoon({ ...state, kernel: { ...kernel, report: message.report } }, context)
+        return scheduleReport({ ...state, kernel: { ...kernel, report: message.report } }, context)
       }
       case "listener": {
         const entry = state.listeners.get(message.id)
         if (entry === undefined) return state
         const listeners = new Map(state.listeners).set(message.id, { ...entry, report: message.report })
-        return reportSoon({ ...state, listeners }, context)
+        return scheduleReport({ ...state, listeners }, context)
       }
       case "listener-started": {
         const entry = state.listeners.get(message.id)
@@ -158,16 +166,16 @@ function setPeers(state: BgpState, desired: readonly DesiredPeer[], context: Bgp
   const peers = new Map(state.peers)
   for (const peer of desired) {
     const known = peers.get(peer.name)
-    if (known?.alive === true) context.send(known.ref, { kind: "desired", peer })
+    if (known?.isAlive === true) context.send(known.ref, { kind: "desired", peer })
     const ref = known?.ref ?? spawnPeer(state, peer.name, context)
-    peers.set(peer.name, { alive: false, ...known, ref, desired: peer, closing: false })
+    peers.set(peer.name, { isAlive: false, ...known, ref, desired: peer, isClosing: false })
   }
   const names = new Set(desired.map(({ name }) => name))
   let next: BgpState = { ...state, peers }
   for (const name of peers.keys()) {
     if (!names.has(name)) next = close(next, name, deconfigured, context)
   }
-  return reportSoon(syncKernelRoutes(listen(next, desired, context), context), context)
+  return scheduleReport(syncKernelRoutes(listen(next, desired, context), context), context)
 }
 
 /** The colon in the ID avoids a clash with the name of a BGPPeer. */
@@ -190,7 +198,7 @@ function onImports(state: BgpState, name: string, imports: PeerImports | undefin
 /** Sends the imported routes, and the prefixes advertised to their peers, to the kernel routes actor. */
 function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   if (state.kernel === undefined) return state
-  const wanted = [...state.peers.values()].filter(({ closing }) => !closing)
+  const wanted = [...state.peers.values()].filter(({ isClosing: closing }) => !closing)
   const imports = wanted.flatMap((entry) => (entry.imports === undefined ? [] : [entry.imports]))
   const announced = wanted.flatMap(({ desired: { session, routes } }) => {
     if (session.import === undefined) return []
@@ -207,7 +215,7 @@ const listen = (state: BgpState, desired: readonly DesiredPeer[], context: BgpCo
   return {
     ...state,
     listeners: reconcileListeners(state.listeners, desired, refOf, context, started),
-    advertisers: reconcileAdvertisers(state.advertisers, desired, context),
+    advertisers: reconcileRouterAdvertisers(state.advertisers, desired, context),
   }
 }
 
@@ -234,10 +242,10 @@ const deconfigured: CloseRequest = {
 
 function close(state: BgpState, name: string, request: CloseRequest, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
-  if (entry === undefined || entry.closing) return state
-  const next: BgpState = { ...state, peers: new Map(state.peers).set(name, { ...entry, closing: true }) }
+  if (entry === undefined || entry.isClosing) return state
+  const next: BgpState = { ...state, peers: new Map(state.peers).set(name, { ...entry, isClosing: true }) }
   // The actor of the peer is being restarted and has no connection, so there is nothing to close.
-  if (!entry.alive) return onClosed(next, name, context)
+  if (!entry.isAlive) return onClosed(next, name, context)
   context.send(entry.ref, request)
   return next
 }
@@ -249,16 +257,16 @@ function onStarted(state: BgpState, name: string, context: BgpContext): BgpState
   context.watch(entry.ref, (exit) => ({ kind: "peer-exited", name, exit }))
   context.send(entry.ref, { kind: "desired", peer: entry.desired })
   sendPathState(state.paths, name, entry.ref, context)
-  return { ...state, peers: new Map(state.peers).set(name, { ...entry, alive: true }) }
+  return { ...state, peers: new Map(state.peers).set(name, { ...entry, isAlive: true }) }
 }
 
 function onExited(state: BgpState, name: string, exit: Exit, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined) return state
-  if (entry.closing) return onClosed(state, name, context)
+  if (entry.isClosing) return onClosed(state, name, context)
   const crashReason = `session was restarted after a crash: ${exit.error ?? exit.reason}`
   const { imports: _imports, ...known } = entry
-  const peers = new Map(state.peers).set(name, { ...known, alive: false, crashReason })
+  const peers = new Map(state.peers).set(name, { ...known, isAlive: false, crashReason })
   const next = syncKernelRoutes({ ...state, peers }, context)
   if (entry.report === undefined) return next
   const { lastError: _, negotiated: _negotiated, ...report } = entry.report
@@ -270,12 +278,12 @@ function onExited(state: BgpState, name: string, exit: Exit, context: BgpContext
 /** Stops the actor of a closed session, unless the peer is desired again. */
 function onClosed(state: BgpState, name: string, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
-  if (entry === undefined || !entry.closing) return state
+  if (entry === undefined || !entry.isClosing) return state
   context.unwatch(entry.ref)
   context.stop(entry.ref)
   const peers = new Map(state.peers)
   peers.delete(name)
-  return reportSoon(replyIfShutDown(syncKernelRoutes({ ...state, peers }, context), context), context)
+  return scheduleReport(replyIfShutDown(syncKernelRoutes({ ...state, peers }, context), context), context)
 }
 
 function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: BgpContext): BgpState {
@@ -317,14 +325,14 @@ function onSessionReport(state: BgpState, received: SessionReport, context: BgpC
   const { crashReason, ...known } = entry
   const kept = received.lastError === undefined && crashReason !== undefined ? { crashReason } : {}
   const report: SessionReport = kept.crashReason === undefined ? received : { ...received, lastError: kept.crashReason }
-  return reportSoon(
+  return scheduleReport(
     { ...state, peers: new Map(state.peers).set(received.name, { ...known, ...kept, report }) },
     context,
   )
 }
 
 /** Publishes a report, at most once per `reportEveryMs`. */
-function reportSoon(state: BgpState, context: BgpContext): BgpState {
+function scheduleReport(state: BgpState, context: BgpContext): BgpState {
   const waitMs = state.lastReportMs + reportEveryMs - context.environment.clock.monotonicMs()
   if (waitMs <= 0) return publish(state, context)
   context.timers.set("report", waitMs, { kind: "report-due" })
@@ -342,7 +350,8 @@ function publish(state: BgpState, context: BgpContext): BgpState {
 /** Builds the report. It lists a peer from its first session report until the peer is removed. */
 function reportOf(state: BgpState): BgpReport {
   const sessions: SessionReport[] = []
-  for (const { report, closing } of state.peers.values()) if (report !== undefined && !closing) sessions.push(report)
+  for (const { report, isClosing: closing } of state.peers.values())
+    if (report !== undefined && !closing) sessions.push(report)
   const listeners = [...state.listeners.values()].flatMap(({ report }) => (report === undefined ? [] : [report]))
   return omitUndefined({
     kind: "bgp-report",

@@ -36,7 +36,7 @@ export const dispatchEvent = (state: PeerState, event: Event, context: PeerConte
  */
 export function onInboundConnection(state: PeerState, incoming: InboundConnection, context: PeerContext): PeerState {
   const { session } = state
-  if (session === undefined || state.closing || session.state === "idle") {
+  if (session === undefined || state.isClosing || session.state === "idle") {
     incoming.refuse(createCease(ceaseSubcode.connectionRejected))
     return state
   }
@@ -72,12 +72,12 @@ function adopt(state: PeerState, session: Session, incoming: InboundConnection, 
     createConnectionHandlers(id, context),
   )
   if (session.state === "active") {
-    return dispatchEvent({ ...withConnection(state, id, connection), connection: id, byPeer: true }, opened, context)
+    return dispatchEvent({ ...withConnection(state, id, connection), connection: id, isInbound: true }, opened, context)
   }
   const withoutSecond = second === undefined ? state : dropSecond(state, context)
   const next = {
     ...withConnection(withoutSecond, id, connection),
-    second: createCollidingSession(session.config, session.known, id),
+    second: createCollidingSession(session.config, session.wasEstablished, id),
   }
   return dispatchCollidingSessionEvent(next, opened, context)
 }
@@ -92,9 +92,9 @@ export function dispatchCollidingSessionEvent(state: PeerState, event: Event, co
 }
 
 function resolveCollision(state: PeerState, context: PeerContext): PeerState {
-  const { session, second, byPeer = false } = state
+  const { session, second, isInbound: byPeer = false } = state
   if (second === undefined || session === undefined) return state
-  if (!session.started) return dropSecond(state, context)
+  if (!session.isStarted) return dropSecond(state, context)
   switch (collide(session, second.session, byPeer)) {
     case "both":
       return state
@@ -133,6 +133,6 @@ function replaceFirst(state: PeerState, second: CollidingSession, context: PeerC
     ...restartSessionTimers(session, context.environment.random.u32()),
     { kind: "state-changed", from: before.state, to: session.state },
   ]
-  const next: PeerState = { ...rest, session, connection: second.connection, byPeer: true }
+  const next: PeerState = { ...rest, session, connection: second.connection, isInbound: true }
   return effects.reduce<PeerState>((so, effect) => performEffect(so, effect, context), next)
 }

@@ -36,7 +36,7 @@ export interface BgpConnection {
   destroy(): void
 }
 
-export interface ConnectionHandlers {
+export interface BgpConnectionHandlers {
   /** Delivers state machine events in order. Never called while the actor handles a message. */
   events(events: readonly Event[]): void
   /** Called when the buffer has space again after `write` returned false. */
@@ -57,17 +57,17 @@ const lingerMs = 1_000
  */
 const sendHoldMinutes = 8
 
-export interface ConnectionOptions {
+export interface BgpConnectionOptions {
   readonly counters: MessageCounters
   /** If false, the content of received UPDATEs is discarded, and they are only counted. */
-  readonly keepUpdates: boolean
+  readonly shouldKeepUpdates: boolean
 }
 
 export const openConnection = (
   environment: Environment,
   target: TcpTarget,
-  options: ConnectionOptions,
-  on: ConnectionHandlers,
+  options: BgpConnectionOptions,
+  on: BgpConnectionHandlers,
 ): BgpConnection =>
   createConnection(
     environment,
@@ -81,8 +81,8 @@ export const openConnection = (
 export function adoptConnection(
   environment: Environment,
   incoming: InboundConnection,
-  options: ConnectionOptions,
-  on: ConnectionHandlers,
+  options: BgpConnectionOptions,
+  on: BgpConnectionHandlers,
 ): { readonly connection: BgpConnection; readonly opened: Event } {
   const connection = createConnection(
     environment,
@@ -99,8 +99,8 @@ const noLocal = "the connection has no local address"
 
 function createConnection(
   environment: Environment,
-  { counters, keepUpdates }: ConnectionOptions,
-  on: ConnectionHandlers,
+  { counters, shouldKeepUpdates }: BgpConnectionOptions,
+  on: BgpConnectionHandlers,
   begin: (handlers: TcpHandlers) => TcpConnection,
   explain: (error: NetworkError, open: boolean) => string,
   isOpen = false,
@@ -131,8 +131,8 @@ function createConnection(
         const event = eventOf(message)
         // Coalesce events that only reset the hold timer. A full table would cause thousands.
         const bare = event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
-        const again = bare && events.at(-1)?.kind === event.kind
-        if (!again) events.push(event)
+        const isRepeat = bare && events.at(-1)?.kind === event.kind
+        if (!isRepeat) events.push(event)
         if (event.kind === "protocol-error") return last(events)
       }
       if (frames.error !== undefined) return last([...events, { kind: "protocol-error", error: frames.error }])
@@ -182,12 +182,12 @@ function createConnection(
 
   function put(bytes: Uint8Array): boolean {
     counters.sent.count(bytes)
-    const hasRoom = tcp.send(bytes)
-    if (!hasRoom && !isClosed)
+    const canWrite = tcp.send(bytes)
+    if (!canWrite && !isClosed)
       cancelSendHold ??= environment.timers.after(sendHoldMinutes * 60_000, () =>
         fail(`the peer has not read any data for ${sendHoldMinutes} minutes (Send Hold Timer Expired)`),
       )
-    return hasRoom
+    return canWrite
   }
 
   function stopSendHold(): void {
@@ -200,7 +200,7 @@ function createConnection(
     const message = decode(bytes, { fourOctet })
     if (!message.ok) return { kind: "protocol-error", error: message.error }
     if (message.value.kind === "open") fourOctet = supportsFourOctetAs(message.value)
-    if (keepUpdates && message.value.kind === "update") return { kind: "update", update: message.value }
+    if (shouldKeepUpdates && message.value.kind === "update") return { kind: "update", update: message.value }
     return asEvent(message.value)
   }
 

@@ -18,7 +18,7 @@ import type { PeerImports } from "./kernel-plan.ts"
 import type { ImportReport, SessionSettings } from "./messages.ts"
 
 /** The Adj-RIB-In of a peer, with its import policy. Exists while the session is established. */
-export interface ImportState {
+export interface RouteImportState {
   readonly settings: PeerImport
   readonly policy: ImportPolicy
   readonly context: ImportContext
@@ -33,7 +33,7 @@ export function createImportState(
   local: Ip,
   negotiated: NegotiatedParameters,
   rejected: RejectionCounts,
-): ImportState | undefined {
+): RouteImportState | undefined {
   if (settings === undefined) return undefined
   const ranges = settings.prefixes.map((text) => parsePrefixRange(text))
   return {
@@ -55,7 +55,7 @@ export function createImportState(
 export function collectPeerImports(
   peer: string,
   { interface: device }: SessionSettings,
-  importing: ImportState | undefined,
+  importing: RouteImportState | undefined,
   negotiated: NegotiatedParameters | undefined,
 ): PeerImports | undefined {
   if (importing === undefined || negotiated === undefined || importing.rib.routes.size === 0) return undefined
@@ -79,7 +79,7 @@ export function buildMaxPrefixesNotification(family: Family, maximum: number): N
 
 export const buildImportReport = (
   { maximum }: PeerImport,
-  importing: ImportState | undefined,
+  importing: RouteImportState | undefined,
   rejected: RejectionCounts,
 ): ImportReport => ({
   accepted: importing?.rib.routes.size ?? 0,

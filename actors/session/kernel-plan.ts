@@ -13,7 +13,7 @@ import type { KernelRoute, KernelRule, RoutingChange } from "../../supervision/e
  */
 export const importRouteProtocolId = 179
 /** Priority of the rules: after those of most CNIs, before the main table (32766). */
-export const rulePriority = 17_900
+export const routingRulePriority = 17_900
 /** Priority of the rules for `sources`. They consult the main table first, without its default route. */
 const mainFirstPriority = 17_899
 const mainTable = 254
@@ -36,7 +36,7 @@ export interface PeerImports {
 }
 
 /** The prefixes advertised to a peer. Replies from these addresses use the routes imported from that peer. */
-export interface PolicySources {
+export interface PolicyRoutingSources {
   readonly table: number
   readonly prefixes: readonly string[]
   /** Additional source addresses that use the imported routes, if the main table has only a default route for the destination. */
@@ -47,12 +47,12 @@ type NextHop = KernelRoute["nextHops"][number]
 export type NextHopResolver = (nextHop: string, device: string | undefined) => Result<NextHop, string>
 
 /** Routes by `toRouteKey`, and rules by `toRuleKey`. */
-export interface KernelState {
+export interface KernelRoutingState {
   readonly routes: ReadonlyMap<string, KernelRoute>
   readonly rules: ReadonlyMap<string, KernelRule>
 }
 
-export interface KernelPlan extends KernelState {
+export interface KernelRoutingPlan extends KernelRoutingState {
   readonly unreachable: number
   /** The error for the first unreachable next hop. */
   readonly reasons?: string
@@ -67,9 +67,9 @@ export const toRuleKey = ({ from, table, priority, suppressPrefixLength }: Kerne
 /** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
 export function planKernelRoutes(
   imports: readonly PeerImports[],
-  announced: readonly PolicySources[],
+  announced: readonly PolicyRoutingSources[],
   reach: NextHopResolver,
-): KernelPlan {
+): KernelRoutingPlan {
   const candidates = new Map<
     string,
     { readonly table: number; readonly prefix: string; readonly by: PathCandidate[] }
@@ -108,7 +108,7 @@ const distinct = (hops: readonly NextHop[]): readonly NextHop[] =>
   [...new Map(hops.map((hop) => [hopKey(hop), hop])).values()].slice(0, maxNextHops)
 
 /** Returns the fewest policy rules that cover exactly these source addresses. */
-function planRules(announced: readonly PolicySources[]): Pick<KernelPlan, "rules" | "rulesLeft"> {
+function planRules(announced: readonly PolicyRoutingSources[]): Pick<KernelRoutingPlan, "rules" | "rulesLeft"> {
   const rules = new Map<string, KernelRule>()
   let rulesLeft = 0
   const add = (rule: KernelRule): void => {
@@ -118,10 +118,10 @@ function planRules(announced: readonly PolicySources[]): Pick<KernelPlan, "rules
   for (const [table, ofTable] of Map.groupBy(announced, (one) => one.table)) {
     for (const from of covered(ofTable.flatMap(({ sources = [] }) => sources))) {
       add({ from, table: mainTable, priority: mainFirstPriority, suppressPrefixLength: 0 })
-      add({ from, table, priority: rulePriority })
+      add({ from, table, priority: routingRulePriority })
     }
     for (const from of covered(ofTable.flatMap(({ prefixes }) => prefixes))) {
-      add({ from, table, priority: rulePriority })
+      add({ from, table, priority: routingRulePriority })
     }
   }
   return { rules, rulesLeft }
@@ -133,7 +133,7 @@ const covered = (texts: readonly string[]): readonly string[] =>
   )
 
 /** Adds new routes and rules before it removes old ones, so that there is a route at every moment. */
-export function diffKernelState(now: KernelState, wanted: KernelState): readonly RoutingChange[] {
+export function diffKernelState(now: KernelRoutingState, wanted: KernelRoutingState): readonly RoutingChange[] {
   const changes: RoutingChange[] = []
   for (const [key, route] of wanted.routes) {
     const known = now.routes.get(key)

@@ -6,9 +6,9 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KernelRoute, KernelRule, RoutingChange, RoutingPort } from "../../supervision/environment.ts"
 import {
-  type PolicySources,
+  type PolicyRoutingSources,
   diffKernelState,
-  type KernelPlan,
+  type KernelRoutingPlan,
   maxRoutingRules,
   type PeerImports,
   planKernelRoutes,
@@ -16,20 +16,24 @@ import {
   toRouteKey,
   toRuleKey,
 } from "./kernel-plan.ts"
-import type { KernelReport } from "./messages.ts"
+import type { KernelRoutesReport } from "./messages.ts"
 
 export interface KernelRoutesConfig {
-  readonly parent: ActorRef<KernelNotice>
+  readonly parent: ActorRef<KernelRoutesEvent>
 }
 
-export interface KernelNotice {
+export interface KernelRoutesEvent {
   readonly kind: "kernel"
-  readonly report: KernelReport
+  readonly report: KernelRoutesReport
 }
 
 export type KernelRoutesMessage =
   /** Sets the complete desired state. */
-  | { readonly kind: "desired"; readonly imports: readonly PeerImports[]; readonly announced: readonly PolicySources[] }
+  | {
+      readonly kind: "desired"
+      readonly imports: readonly PeerImports[]
+      readonly announced: readonly PolicyRoutingSources[]
+    }
   | { readonly kind: "reconcile" }
   | { readonly kind: "more" }
   | { readonly kind: "verify" }
@@ -39,14 +43,14 @@ interface KernelRoutesState {
   readonly config: KernelRoutesConfig
   /** Troupe's routes and rules as last known in the kernel. Undefined if they could not be read. */
   installed: { readonly routes: Map<string, KernelRoute>; readonly rules: Map<string, KernelRule> } | undefined
-  desired: { readonly imports: readonly PeerImports[]; readonly announced: readonly PolicySources[] } | undefined
-  plan: KernelPlan | undefined
+  desired: { readonly imports: readonly PeerImports[]; readonly announced: readonly PolicyRoutingSources[] } | undefined
+  plan: KernelRoutingPlan | undefined
   pending: RoutingChange[]
   failed: number
   changed: number
-  due: boolean
+  isDue: boolean
   error?: string | undefined
-  reported?: KernelReport
+  reported?: KernelRoutesReport
 }
 
 type KernelContext = Context<KernelRoutesMessage>
@@ -70,7 +74,7 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
       pending: [],
       failed: 0,
       changed: 0,
-      due: false,
+      isDue: false,
     }
     read(state, context)
     report(state, context)
@@ -81,10 +85,10 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
     switch (message.kind) {
       case "desired":
         state.desired = { imports: message.imports, announced: message.announced }
-        reconcileSoon(state, context)
+        scheduleReconcile(state, context)
         return state
       case "reconcile":
-        state.due = false
+        state.isDue = false
         reconcile(state, context)
         return state
       case "more":
@@ -103,19 +107,19 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
 }
 
 function read(state: KernelRoutesState, { environment, log }: KernelContext): void {
-  const ours = environment.routing?.listOwned()
-  if (ours === undefined) return
-  if (!ours.ok) return recordError(state, ours.error.message, log)
-  const { routes, rules } = ours.value
+  const own = environment.routing?.listOwned()
+  if (own === undefined) return
+  if (!own.ok) return recordError(state, own.error.message, log)
+  const { routes, rules } = own.value
   state.installed = {
     routes: new Map(routes.map((route) => [toRouteKey(route), route])),
     rules: new Map(rules.map((rule) => [toRuleKey(rule), rule])),
   }
 }
 
-function reconcileSoon(state: KernelRoutesState, context: KernelContext): void {
-  if (state.due) return
-  state.due = true
+function scheduleReconcile(state: KernelRoutesState, context: KernelContext): void {
+  if (state.isDue) return
+  state.isDue = true
   context.timers.set("reconcile", debounceMs, { kind: "reconcile" })
 }
 
@@ -219,7 +223,7 @@ function recordError(state: KernelRoutesState, error: string, log: KernelContext
 
 function report(state: KernelRoutesState, context: KernelContext): void {
   const { installed, plan, failed, error, config } = state
-  const next: KernelReport = omitUndefined({
+  const next: KernelRoutesReport = omitUndefined({
     routes: installed?.routes.size ?? 0,
     rules: installed?.rules.size ?? 0,
     unreachable: plan?.unreachable ?? 0,

@@ -19,10 +19,10 @@ import type { PeerMessage } from "./peer-state.ts"
 export interface ListenerConfig {
   readonly id: string
   readonly at: Pick<TcpListenOptions, "address" | "port" | "device">
-  readonly parent: ActorRef<ListenerNotice>
+  readonly parent: ActorRef<ListenerEvent>
 }
 
-export interface ListenerNotice {
+export interface ListenerEvent {
   readonly kind: "listener"
   readonly id: string
   readonly report: ListenerReport

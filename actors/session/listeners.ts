@@ -58,10 +58,10 @@ export function reconcileListeners<M>(
   context: Context<M>,
   started: (id: string) => M,
 ): Listeners {
-  const wants = desiredListeners(peers, refOf)
+  const desired = desiredListeners(peers, refOf)
   const next = new Map<string, ListenerEntry>()
-  for (const [id, { ref }] of listeners) if (!wants.has(id)) context.stop(ref)
-  for (const [id, { at, admissions }] of wants) {
+  for (const [id, { ref }] of listeners) if (!desired.has(id)) context.stop(ref)
+  for (const [id, { at, admissions }] of desired) {
     const known = listeners.get(id)
     const parent = context.self as ActorRef<never>
     const ref =

@@ -1,6 +1,6 @@
 import type { PeerForFrr, PeerSession } from "../../config/snapshot.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
-import type { Rejection } from "../../protocols/bgp/rib-in.ts"
+import type { ImportRejection } from "../../protocols/bgp/rib-in.ts"
 import type { Family } from "../../protocols/ip.ts"
 import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -85,7 +85,7 @@ export interface BgpReport {
   /** Absent if there is no listening socket. */
   readonly listeners?: readonly ListenerReport[]
   /** Absent if this backend does not manage kernel routes. */
-  readonly kernel?: KernelReport
+  readonly kernel?: KernelRoutesReport
   /** The reason why FRR has not applied its configuration, if any. */
   readonly problem?: string
 }
@@ -97,11 +97,11 @@ export interface ImportReport {
   /** The peer exceeded `maximum`, and some routes were dropped. */
   readonly surplus: boolean
   /** Rejected routes by reason, since the peer actor started. */
-  readonly rejected: Readonly<Record<Rejection, number>>
+  readonly rejected: Readonly<Record<ImportRejection, number>>
 }
 
 /** The imported routes and their policy rules, as installed in the kernel. */
-export interface KernelReport {
+export interface KernelRoutesReport {
   readonly routes: number
   readonly rules: number
   /** Routes whose next hop this host cannot reach. */
@@ -204,12 +204,12 @@ export interface RoutesReport {
   readonly kind: "routes-report"
   /** Next hop by family. Empty unless the session is established. */
   readonly nextHops: Partial<Readonly<Record<Family, string>>>
-  readonly groups: readonly SentGroup[]
+  readonly groups: readonly SentRouteGroup[]
   /** Prefixes that cannot be advertised to this peer, with the reason. */
   readonly refused: readonly { readonly prefix: string; readonly reasons: string }[]
 }
 
-export interface SentGroup extends Omit<RouteGroup, "prefixes"> {
+export interface SentRouteGroup extends Omit<RouteGroup, "prefixes"> {
   /** Prefixes that were sent. */
   readonly sent: readonly string[]
   /** Prefixes that are pending. */

@@ -2,9 +2,9 @@ import { type Effect, type Event, step } from "../../protocols/bgp/session.ts"
 import { describeDownReason, type SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { Family } from "../../protocols/ip.ts"
 import { setDesiredRoutes, type AdjRibOut, createAdjRibOut, sendUpdateBatch, markForRefresh } from "./adj-rib-out.ts"
-import { type BgpConnection, type ConnectionHandlers, openConnection } from "./connection.ts"
+import { type BgpConnection, type BgpConnectionHandlers, openConnection } from "./connection.ts"
 import { createImportState, buildMaxPrefixesNotification } from "./import-state.ts"
-import { endImports, importPeerUpdate } from "./peer-imports.ts"
+import { withdrawImportedRoutes, importPeerUpdate } from "./peer-imports.ts"
 import { logStateChange, logRefusedRoutes, logUnsentRoutes } from "./log.ts"
 import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
 import { listCapabilities, extractLastNotification } from "./report.ts"
@@ -72,15 +72,15 @@ function connect(state: PeerState, context: PeerContext): PeerState {
     getConnectionOptions(state),
     createConnectionHandlers(id, context),
   )
-  return { ...withConnection(state, id, connection), connection: id, byPeer: false }
+  return { ...withConnection(state, id, connection), connection: id, isInbound: false }
 }
 
 export const getConnectionOptions = ({ counters, desired }: PeerState) => ({
   counters,
-  keepUpdates: desired?.session.import !== undefined,
+  shouldKeepUpdates: desired?.session.import !== undefined,
 })
 
-export const createConnectionHandlers = (id: number, context: PeerContext): ConnectionHandlers => ({
+export const createConnectionHandlers = (id: number, context: PeerContext): BgpConnectionHandlers => ({
   events: (events) => context.send(context.self, { kind: "received", connection: id, events }),
   drained: () => context.send(context.self, { kind: "drained", connection: id }),
   onClosed: () => context.send(context.self, { kind: "gone", connection: id }),
@@ -113,7 +113,7 @@ function onStateChanged(
   }
   for (const timer of ["pump", "next-hops", "route-refresh ipv4", "route-refresh ipv6"]) context.timers.cancel(timer)
   const { ribOut: _, ...rest } = next
-  return endImports(rest, context)
+  return withdrawImportedRoutes(rest, context)
 }
 
 /** Records the last error. It also names an earlier NOTIFICATION, because many routers refuse connections for a while after one. */
@@ -191,9 +191,9 @@ export function handleRouteRefresh(state: PeerState, family: Family, context: Pe
 export function advertiseRoutes(state: PeerState, context: PeerContext): PeerState {
   const { ribOut, desired } = state
   if (ribOut === undefined || desired === undefined) return state
-  const aimed = setDesiredRoutes(ribOut, [...desired.routes, ...(state.gracefulShutdownRoutes ?? [])])
-  logRefusedRoutes(context.log, desired, ribOut.refused, aimed.refused)
-  return flushUpdates({ ...state, ribOut: aimed }, context)
+  const updated = setDesiredRoutes(ribOut, [...desired.routes, ...(state.gracefulShutdownRoutes ?? [])])
+  logRefusedRoutes(context.log, desired, ribOut.refused, updated.refused)
+  return flushUpdates({ ...state, ribOut: updated }, context)
 }
 
 export function flushUpdates(state: PeerState, context: PeerContext): PeerState {

@@ -29,7 +29,7 @@ export function importPeerUpdate(state: PeerState, update: ReceivedUpdate, conte
   return settings.beyondMaximum === "shutdown" ? exceeded : undefined
 }
 
-export function publishImports(state: PeerState, context: PeerContext): PeerState {
+export function publishImportedRoutes(state: PeerState, context: PeerContext): PeerState {
   const { importing, desired, session, config } = state
   if (desired === undefined || importing === undefined) return state
   importing.publication.due = false
@@ -53,7 +53,7 @@ export function requestRouteRefresh(state: PeerState): PeerState {
 }
 
 /** Removes all routes imported from the peer when its session ends. */
-export function endImports(state: PeerState, context: PeerContext): PeerState {
+export function withdrawImportedRoutes(state: PeerState, context: PeerContext): PeerState {
   const { importing, ...rest } = state
   if (importing === undefined) return state
   for (const timer of ["publish-imports", "request-refresh"] as const) context.timers.cancel(timer)

@@ -8,7 +8,7 @@ import type { TcpTarget } from "../../supervision/environment.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { BgpConnection } from "./connection.ts"
 import type { MessageCounters } from "./counters.ts"
-import type { ImportState } from "./import-state.ts"
+import type { RouteImportState } from "./import-state.ts"
 import type { InboundConnection } from "./incoming.ts"
 import type { PeerImports } from "./kernel-plan.ts"
 import type {
@@ -25,14 +25,14 @@ import type { ConnectBackoff } from "./settings.ts"
 
 export interface PeerConfig {
   readonly name: string
-  readonly parent: ActorRef<PeerNotice>
+  readonly parent: ActorRef<PeerEvent>
   readonly retry: ConnectBackoff
   /** When a node is drained, its routes are sent with GRACEFUL_SHUTDOWN for this time before they are withdrawn. */
   readonly drainMs: number
 }
 
 /** Messages from a peer actor to its parent. */
-export type PeerNotice =
+export type PeerEvent =
   | { readonly kind: "session"; readonly report: SessionReport }
   /** The reply to `close`, sent when all connections are closed. */
   | { readonly kind: "closed"; readonly name: string }
@@ -85,19 +85,19 @@ export interface PeerState {
   /** The connection of the session, by its number in `open`. */
   readonly connection?: number
   /** The session's connection is inbound. */
-  readonly byPeer?: boolean
+  readonly isInbound?: boolean
   /** A colliding connection, until the collision is resolved. */
   readonly second?: CollidingSession
   /** All open connections, including those that are only flushing their last message. */
   readonly open: ReadonlyMap<number, BgpConnection>
   readonly connections: number
   readonly ribOut?: AdjRibOut
-  readonly importing?: ImportState
+  readonly importing?: RouteImportState
   /** Counts routes that were refused, over all sessions with this peer. Changed in place. */
   readonly rejected: RejectionCounts
   /** Routes that are advertised with GRACEFUL_SHUTDOWN before they are withdrawn (RFC 8326 §4). */
   readonly gracefulShutdownRoutes?: readonly RouteGroup[]
-  readonly closing: boolean
+  readonly isClosing: boolean
   readonly sinceMs: number
   readonly lostMs?: number
   readonly passwordChangedMs?: number

@@ -9,7 +9,7 @@ import type { DesiredPeer } from "./messages.ts"
 import { selectCapabilities } from "./offer.ts"
 import { toSessionEvents } from "./path.ts"
 import { advertiseRoutes, recheckNextHops, handleRouteRefresh, flushUpdates } from "./peer-effects.ts"
-import { requestRouteRefresh, publishImports } from "./peer-imports.ts"
+import { requestRouteRefresh, publishImportedRoutes } from "./peer-imports.ts"
 import { getConnection, type PeerConfig, type PeerContext, type PeerMessage, type PeerState } from "./peer-state.ts"
 import { buildSessionReport } from "./report.ts"
 import { buildRoutesReport } from "./routes-report.ts"
@@ -30,7 +30,7 @@ export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
     config,
     open: new Map(),
     connections: 0,
-    closing: false,
+    isClosing: false,
     sinceMs: context.environment.clock.wallMs(),
     updatesSent: 0,
     counters: createMessageCounters(),
@@ -51,9 +51,9 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "desired":
       return configure(state, message.peer, context)
     case "close":
-      return close({ ...state, closing: true }, message.notification, message.drainMs, context)
+      return close({ ...state, isClosing: true }, message.notification, message.drainMs, context)
     case "close-for-restart":
-      return notifyIfClosed(dispatchEvent({ ...state, closing: true }, { kind: "stop" }, context), context)
+      return notifyIfClosed(dispatchEvent({ ...state, isClosing: true }, { kind: "stop" }, context), context)
     case "path":
       return toSessionEvents(state.path, message.path, state.session).reduce<PeerState>(
         (next, event) => dispatchEvent(next, event, context),
@@ -63,13 +63,13 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
       context.send(message.replyTo, buildRoutesReport(state.desired, state.ribOut))
       return state
     case "drained-out":
-      return state.closing ? notifyIfClosed(stopSession(state, message.notification, context), context) : state
+      return state.isClosing ? notifyIfClosed(stopSession(state, message.notification, context), context) : state
     case "graceful-shutdown-over": {
       const { gracefulShutdownRoutes: _, ...rest } = state
       return advertiseRoutes(rest, context)
     }
     case "publish-imports":
-      return publishImports(state, context)
+      return publishImportedRoutes(state, context)
     case "route-refresh":
       state.ribOut?.lastRefresh.delete(message.family)
       return handleRouteRefresh(state, message.family, context)
@@ -104,7 +104,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     }
     case "drained":
       if (state.ribOut === undefined || state.connection !== message.connection) return state
-      return flushUpdates({ ...state, ribOut: { ...state.ribOut, blocked: false } }, context)
+      return flushUpdates({ ...state, ribOut: { ...state.ribOut, isBlocked: false } }, context)
     case "pump":
       return flushUpdates(state, context)
   }
@@ -112,12 +112,12 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
 
 function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): PeerState {
   context.timers.cancel("drain")
-  const before = state.closing ? undefined : state.desired
+  const before = state.isClosing ? undefined : state.desired
   const isRekeyed = before !== undefined && !hasSameKeys(before.session, peer.session)
   const next: PeerState = {
     ...state,
     desired: peer,
-    closing: false,
+    isClosing: false,
     ...(isRekeyed && { passwordChangedMs: context.environment.clock.wallMs() }),
   }
   if (before !== undefined && hasSameSettings(before.session, peer.session))
@@ -133,7 +133,7 @@ function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): P
     ...stopped,
     session: {
       ...createSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
-      known: session?.known ?? false,
+      wasEstablished: session?.wasEstablished ?? false,
     },
     target: plan.value.target,
   }
@@ -155,16 +155,16 @@ const ceaseSubcodeFor = (before: DesiredPeer | undefined, { session }: DesiredPe
 function withGracefulShutdown(state: PeerState, before: DesiredPeer, context: PeerContext): PeerState {
   const { gracefulShutdownRoutes: known, ...rest } = state
   const { desired, ribOut, config } = state
-  const gone =
+  const removed =
     desired?.drained === true && ribOut !== undefined && config.drainMs > 0
       ? findDrainingRoutes([...before.routes, ...(known ?? [])], desired.routes)
       : []
-  if (gone.length === 0) {
+  if (removed.length === 0) {
     context.timers.cancel("graceful-shutdown")
     return rest
   }
   if (known === undefined) context.timers.set("graceful-shutdown", config.drainMs, { kind: "graceful-shutdown-over" })
-  return { ...rest, gracefulShutdownRoutes: gone }
+  return { ...rest, gracefulShutdownRoutes: removed }
 }
 
 /**
@@ -187,7 +187,7 @@ const stopSession = (state: PeerState, notification: Notification, context: Peer
   dispatchEvent(state, { kind: "stop", notification }, context)
 
 function notifyIfClosed(state: PeerState, context: PeerContext): PeerState {
-  if (state.closing && state.open.size === 0) {
+  if (state.isClosing && state.open.size === 0) {
     context.send(state.config.parent, { kind: "closed", name: state.config.name })
   }
   return state
@@ -207,8 +207,8 @@ function report(state: PeerState, context: PeerContext): PeerState {
   const connection = getConnection(state)
   const ends = { local: connection?.localEnd, remote: connection?.remoteEnd }
   const waiting = state.session?.state !== "established" && state.listenError !== undefined
-  const trouble = waiting ? { lastError: state.listenError } : {}
-  const next = buildSessionReport({ ...state, ...trouble, desired, name: config.name, ...ends })
+  const errorFields = waiting ? { lastError: state.listenError } : {}
+  const next = buildSessionReport({ ...state, ...errorFields, desired, name: config.name, ...ends })
   if (isDeepStrictEqual(next, reported)) return state
   context.send(config.parent, { kind: "session", report: next })
   return { ...state, reported: next }

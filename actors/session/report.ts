@@ -7,7 +7,7 @@ import type { SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { MessageCounters } from "./counters.ts"
-import { type ImportState, buildImportReport } from "./import-state.ts"
+import { type RouteImportState, buildImportReport } from "./import-state.ts"
 import type { Endpoint } from "../../supervision/environment.ts"
 import type {
   CapabilityReport,
@@ -34,7 +34,7 @@ interface ReportInput {
   readonly ups: number
   readonly downs: number
   readonly opens: OpenCapabilities
-  readonly importing?: ImportState
+  readonly importing?: RouteImportState
   readonly rejected: RejectionCounts
   /** Both ends of the session's connection. */
   readonly local?: Endpoint | undefined
@@ -74,7 +74,7 @@ export function buildSessionReport({ name, desired, ribOut, session, counters, .
 
 function importedIn(
   { import: settings }: SessionSettings,
-  importing: ImportState | undefined,
+  importing: RouteImportState | undefined,
   rejected: RejectionCounts,
 ): Pick<SessionReport, "imported"> {
   return settings === undefined ? {} : { imported: buildImportReport(settings, importing, rejected) }

@@ -35,7 +35,7 @@ export const createCollidingSession = (
   known: boolean,
   connection: number,
 ): CollidingSession => ({
-  session: { ...createSession({ ...config, passive: true }), started: true, known, state: "active" },
+  session: { ...createSession({ ...config, passive: true }), isStarted: true, wasEstablished: known, state: "active" },
   connection,
 })
 

@@ -44,14 +44,14 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
     const others = running.length === 0 ? "No lab is running." : `Available: ${running.join(", ")}.`
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
-  const usual = kubeconfig === undefined ? findDefaultConfig() : [kubeconfig]
-  if (usual === undefined && context === undefined) {
+  const defaultFiles = kubeconfig === undefined ? findDefaultConfig() : [kubeconfig]
+  if (defaultFiles === undefined && context === undefined) {
     const running = listRunningLabs()
     if (running.length > 1)
       throw new UserError(`Several labs are running. Select one with --lab: ${running.join(", ")}`)
     return running[0] === undefined ? {} : selectLab(running[0])
   }
-  const [file, ...others] = usual === "pod" || usual === undefined ? [] : usual
+  const [file, ...others] = defaultFiles === "pod" || defaultFiles === undefined ? [] : defaultFiles
   const owner = file === undefined || others.length > 0 ? undefined : findLabByKubeconfig(file)
   const isLab = file !== undefined && owner !== undefined && (context ?? currentContextOf(file)) === labContext
   return {

@@ -64,9 +64,9 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundD
 
 /** Returns true if there is no cluster or lab to connect to, or the command runs in a Pod. */
 function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, place: ClusterSelection): boolean {
-  const usual = findDefaultConfig()
+  const defaultFiles = findDefaultConfig()
   const isNamed = [kubeconfig, context, lab, place.kubeconfig, place.lab].some((option) => option !== undefined)
-  return !isNamed && (usual === undefined || usual === "pod")
+  return !isNamed && (defaultFiles === undefined || defaultFiles === "pod")
 }
 
 /** Returns true if the options select all daemons of a cluster or lab, and not a single one. */

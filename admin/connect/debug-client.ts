@@ -8,7 +8,7 @@ import type { FetchedHistory } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
 import type { RoutesReport } from "../../actors/session/messages.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
-import type { SystemCounters, TreeNode } from "../../supervision/introspection.ts"
+import type { SystemCounters, ActorTreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 
@@ -29,7 +29,7 @@ export interface ActorsResponse {
   /** Troupe's version. */
   readonly version?: string
   readonly counters: SystemCounters
-  readonly tree: TreeNode
+  readonly tree: ActorTreeNode
 }
 
 /** Reads a daemon's version, actor tree and counters. */

@@ -10,7 +10,7 @@ import { type ClusterOptions, selectCluster, withCluster } from "../connect/clus
 import { parseServiceName } from "../connect/service-name.ts"
 import { gatherCluster } from "./gather.ts"
 import { buildDiagnosisIndex } from "./diagnosis-index.ts"
-import { Prober } from "./prober.ts"
+import { SpeakerProber } from "./prober.ts"
 
 /** Selects the cluster and the Services to diagnose, and controls the probes. */
 export interface DiagnoseRequest extends ClusterOptions {
@@ -64,7 +64,7 @@ export async function diagnoseServices(
         throw new UserError(`there is no namespace ${namespace}`)
       const keys = (pending ??= new Set(service === undefined ? knowledge.services.filter(isSelected) : [service]))
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
-      const prober = new Prober(gathered.speakers, signal)
+      const prober = new SpeakerProber(gathered.speakers, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
       const tests = [...keys].map(async (key) => {
         const known = knowledge.getInput(key)
@@ -87,7 +87,7 @@ export async function diagnoseServices(
   })
 }
 
-async function test(known: DiagnosisInput, prober: Prober, previous: Diagnosis | undefined): Promise<Diagnosis> {
+async function test(known: DiagnosisInput, prober: SpeakerProber, previous: Diagnosis | undefined): Promise<Diagnosis> {
   const fromState = diagnose(known)
   const isAnnounced = fromState.steps.some(({ step, result }) => step === "announced" && result === "passed")
   if (!isAnnounced && fromState.cause !== "bgp-session-down") return fromState

@@ -2,7 +2,12 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { Allocation as Allocated, ServiceAnnouncers, DiagnosisInput, NodeSession } from "../../diagnosis/input.ts"
+import type {
+  AllocationState as Allocated,
+  ServiceAnnouncers,
+  DiagnosisInput,
+  NodeSession,
+} from "../../diagnosis/input.ts"
 import {
   isObject,
   type JsonObject,
@@ -12,7 +17,7 @@ import {
   asString,
   asStringArray,
 } from "../../kubernetes/client/json.ts"
-import { toSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
+import { toEndpointSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
@@ -61,13 +66,13 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(facts.services.values(), facts.configuration)
   const force = compileActiveConfiguration(facts, installNamespace)
-  const told = collectLiveState(statuses)
+  const liveState = collectLiveState(statuses)
   const { sessions } = readReportedStatus(objects.values())
   const speakers = readySpeakers(facts.speakers, objects)
   const disruptions = findDisruptions(gathered.histories ?? [])
   const ofKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(ofKind("Service").map((object) => [keyOf(object), object]))
-  const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => toSliceFacts(slice)?.service)
+  const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => toEndpointSliceFacts(slice)?.service)
   const errors = force.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
   const rejected = deduplicate(statuses.flatMap(({ configuration }) => configuration.errors))
   const shared = {
@@ -115,7 +120,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         service,
         endpoints,
         force,
-        omitUndefined({ nodes, speakers, loadBalancerClass, live: told }),
+        omitUndefined({ nodes, speakers, loadBalancerClass, live: liveState }),
       )
       const pool = poolFor(service)
       const announcement = withActualLeader(elected, service, pool, statuses)

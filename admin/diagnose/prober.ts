@@ -17,7 +17,7 @@ const maxBusyRetries = 5
 const timedOut = "--timeout was reached"
 
 /** Runs the planned probes of Services on the speakers, within the packet limits. */
-export class Prober {
+export class SpeakerProber {
   readonly #speakers: readonly Daemon[]
   readonly #signal: AbortSignal
   readonly #freeAtMs = new Map<string, number>()

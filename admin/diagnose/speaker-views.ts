@@ -1,6 +1,6 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
-import { selectsAny } from "../../config/selector.ts"
+import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { ServiceAnnouncers, DiagnosisInput } from "../../diagnosis/input.ts"
@@ -40,7 +40,7 @@ export function withActualLeader(
   const node = claimants.toSorted((a, b) => aliveMembersOf(b).length - aliveMembersOf(a).length)[0]?.node
   if (node === undefined || announced.layer2 === undefined || node === announced.layer2.node) return announced
   const covering = pool?.l2Advertisements.filter(
-    ({ nodes, serviceSelectors }) => nodes.has(node) && selectsAny(serviceSelectors, service.labels),
+    ({ nodes, serviceSelectors }) => nodes.has(node) && isEmptyOrMatchesAny(serviceSelectors, service.labels),
   )
   return { ...announced, layer2: { node, interfaces: covering?.length ? mergeInterfaces(covering) : "all" } }
 }

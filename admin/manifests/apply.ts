@@ -39,9 +39,9 @@ function mergeThreeWay(present: JsonObject, wanted: JsonObject, before: JsonObje
   const result = new Map(Object.entries(present))
   for (const field of Object.keys(before)) if (!Object.hasOwn(wanted, field)) result.delete(field)
   for (const [field, value] of Object.entries(wanted)) {
-    const there = result.get(field)
+    const existing = result.get(field)
     if (value === null) result.delete(field)
-    else if (isObject(value)) result.set(field, mergeThreeWay(getObjectAt(there), value, getObjectAt(before, field)))
+    else if (isObject(value)) result.set(field, mergeThreeWay(getObjectAt(existing), value, getObjectAt(before, field)))
     else result.set(field, value)
   }
   return Object.fromEntries(result)

@@ -17,14 +17,14 @@ export interface ObjectCheck {
   readonly errors: readonly ObjectError[]
   readonly warnings: readonly ObjectError[]
   /** The object matches its schema, and can be compiled. */
-  readonly readable: boolean
+  readonly isReadable: boolean
 }
 
-const passed: ObjectCheck = { errors: [], warnings: [], readable: true }
+const passed: ObjectCheck = { errors: [], warnings: [], isReadable: true }
 const failWith = (path: string, text: string): ObjectCheck => ({
   errors: [{ path, text }],
   warnings: [],
-  readable: false,
+  isReadable: false,
 })
 
 /**
@@ -56,7 +56,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
       ...unknown.map((path) => ({ path, text: `unknown field "${path}"` })),
       ...broken.map(({ field = "", message }) => ({ path: field, text: message })),
     ],
-    readable: broken.length === 0,
+    isReadable: broken.length === 0,
     warnings: deprecation === undefined ? [] : [{ path: "apiVersion", text: deprecation }],
   }
 }

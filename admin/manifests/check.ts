@@ -68,14 +68,14 @@ export function checkManifests(
   const known = new Map<string, LocatedObject>()
   for (const manifest of manifests) {
     const id = getObjectId(manifest.object, installNamespace)
-    const { errors, warnings, readable } = checkObject(manifest.object)
+    const { errors, warnings, isReadable: readable } = checkObject(manifest.object)
     for (const { path, text } of errors) findings.push(finding("error", manifest, installNamespace, path, text))
     for (const { path, text } of warnings) findings.push(finding("warning", manifest, installNamespace, path, text))
-    const ours = isMetalLBResource(manifest.object)
+    const isMetalLB = isMetalLBResource(manifest.object)
     for (const { path, text } of checkNamespace(manifest.object, installNamespace))
       findings.push(finding("error", manifest, installNamespace, path, text))
     const before = known.get(toObjectKey(id))
-    if (before !== undefined && ours) {
+    if (before !== undefined && isMetalLB) {
       const location = before.file === undefined ? "" : `, first at ${before.file}:${before.lineOf("")}`
       findings.push(finding("error", manifest, installNamespace, "", `defined twice${location}`))
     }
@@ -138,12 +138,13 @@ function ofConfiguration(
   // Secrets are seldom stored with the manifests.
   const ofSecret = field === "passwordSecret" || field === "metadata.annotations"
   const severity = missing && ofSecret ? "warning" : "error"
-  const blamed = at({ ...object, namespace: installNamespace })
+  const located = at({ ...object, namespace: installNamespace })
   if (other === undefined)
-    return finding(severity, blamed, installNamespace, field ?? "", `${text}${hint}`, object, specPath(field))
+    return finding(severity, located, installNamespace, field ?? "", `${text}${hint}`, object, specPath(field))
   // Report a conflict on the object that is in a file, because the user is editing that one.
   const second = at({ kind: object.kind, namespace: installNamespace, name: other })
-  const [first, rest] = blamed?.file === undefined && second?.file !== undefined ? [second, blamed] : [blamed, second]
+  const [first, rest] =
+    located?.file === undefined && second?.file !== undefined ? [second, located] : [located, second]
   const named = rest === undefined ? { ...object, name: other } : getObjectId(rest.object, installNamespace)
   const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.lineOf(specPath(field))}`
   const both = `${text}\nit conflicts with ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`

@@ -66,8 +66,8 @@ export async function listClusterObjects(
   parts: "everything" | "configuration",
   more: readonly Collection[] = [],
 ): Promise<ClusterObjects> {
-  const { essential, useful: usual } = selectCollections(installNamespace, parts)
-  const useful = [...usual, ...more]
+  const { essential, useful: optional } = selectCollections(installNamespace, parts)
+  const useful = [...optional, ...more]
   const all = (collections: readonly Collection[]) =>
     Promise.all(collections.map((one) => listCollection(cluster, one)))
   const [needed, others] = await Promise.all([all(essential), all(useful)])

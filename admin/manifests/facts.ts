@@ -11,7 +11,7 @@ import type {
 } from "../../config/facts.ts"
 import { toNamespaceFacts, toNodeFacts } from "../../kubernetes/client/facts/cluster.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
-import { toSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
+import { toEndpointSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
 import { toResourceFacts } from "../../kubernetes/client/facts/resource.ts"
 import { createSecretReader } from "../../kubernetes/client/facts/secret.ts"
 import { toServiceFacts } from "../../kubernetes/client/facts/service.ts"
@@ -49,7 +49,7 @@ export function buildClusterFacts(objects: ObjectSet, installNamespace: string, 
     if (isMetalLBResource(object)) continue
     if (kind === "Service") services.set(`${namespace}/${name}`, toServiceFacts(whole))
     else if (kind === "EndpointSlice") {
-      const slice = toSliceFacts(whole)
+      const slice = toEndpointSliceFacts(whole)
       if (slice) endpoints.set(slice.service, [...(endpoints.get(slice.service) ?? []), ...slice.endpoints])
     } else if (kind === "Node") nodes.set(name, toNodeFacts(object))
     else if (kind === "Namespace") namespaces.push(toNamespaceFacts(object))

@@ -40,11 +40,11 @@ export interface ParsedManifests {
 }
 
 /** The message for a patch, which is not an object by itself. */
-export const patchText =
+export const patchDocumentMessage =
   "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
 
 /** The message for a document with `{{ … }}`, as Helm and Ansible use. */
-export const templateText =
+export const templateDocumentMessage =
   "This is a template. Render it, for example with `helm template`, and pass the output with `-f -`."
 
 const maxObjects = 100_000
@@ -61,7 +61,7 @@ type Lines = (path: string) => number
 
 function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[], errors: FileError[]): void {
   const add = (value: unknown, lineOf: Lines) => {
-    if (isJsonPatch(value)) errors.push({ file, line: lineOf(""), text: patchText })
+    if (isJsonPatch(value)) errors.push({ file, line: lineOf(""), text: patchDocumentMessage })
     else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
       manifests.push({
         file,
@@ -89,7 +89,7 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
     const [syntaxError] = document.errors
     const templateAt = text.indexOf("{{", document.range[0])
     if (templateAt >= 0 && templateAt < document.range[2] && (syntaxError || hasMapAsKey(document))) {
-      errors.push({ file, line: counter.linePos(templateAt).line, text: templateText })
+      errors.push({ file, line: counter.linePos(templateAt).line, text: templateDocumentMessage })
       continue
     }
     if (syntaxError) {

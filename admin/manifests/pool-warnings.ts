@@ -1,7 +1,7 @@
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import { readPools } from "../../config/pools.ts"
 import { isBuggyAddress } from "../../decisions/allocation/capacity.ts"
-import { findConfigurationUses } from "../../decisions/allocation/known-uses.ts"
+import { findAddressesInConfiguration } from "../../decisions/allocation/known-uses.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import { apiGroup } from "../../common/api-group.ts"
@@ -12,7 +12,7 @@ const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix)
 
 /** Warns about pools that contain the address of a node or BGP peer, and about exclusions outside their pool. */
 export function* findPoolWarnings(facts: ConfigurationFacts) {
-  const uses = [...findConfigurationUses(facts)]
+  const uses = [...findAddressesInConfiguration(facts)]
   for (const { name, blocks, excluded = [], avoidBuggyIPs } of readPools(facts.pools, facts.namespaces, []).values()) {
     const object = { kind: "IPAddressPool", name } as const
     const inUse = uses

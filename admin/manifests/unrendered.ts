@@ -10,7 +10,13 @@ import {
 } from "../../kubernetes/client/json.ts"
 import { checkObject, type ObjectError } from "./check-object.ts"
 import { isMetalLBResource, metallbGroup, inferInstallNamespace } from "./objects.ts"
-import { type FileError, type Manifest, type ParsedManifests, patchText, templateText } from "./parse.ts"
+import {
+  type FileError,
+  type Manifest,
+  type ParsedManifests,
+  patchDocumentMessage,
+  templateDocumentMessage,
+} from "./parse.ts"
 
 /** A document that kustomize or a variable substitution has to process before Kubernetes sees it. `text` says how. */
 export interface UnrenderedDocument extends FileError {
@@ -28,7 +34,8 @@ export interface ClassifiedManifests extends ParsedManifests {
 /** Matches `${NAME}`, `$(NAME)` and `$NAME`. */
 const variablePattern = /\$(?:[{(]|(?=[A-Z]))(\w+)/
 
-const needsRendering = ({ text }: FileError): boolean => text === patchText || text === templateText
+const needsRendering = ({ text }: FileError): boolean =>
+  text === patchDocumentMessage || text === templateDocumentMessage
 
 /** Separates patches, templates and objects with variables from the others. `nearby` are kustomizations next to them. */
 export function classifyManifests(
@@ -56,12 +63,13 @@ export function classifyManifests(
     const [first] = variables
     if (isKustomization(manifest)) {
       if (asArray(object["patches"]).some((patch) => "patch" in getObjectAt(patch)))
-        skip("patches", patchText, () => true)
-    } else if (isPatch) skip("", patchText, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
+        skip("patches", patchDocumentMessage, () => true)
+    } else if (isPatch)
+      skip("", patchDocumentMessage, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
     else if (first !== undefined) {
       const text =
         first.name === undefined
-          ? templateText
+          ? templateDocumentMessage
           : `The variable \${${first.name}} has no value here. Substitute it, for example with envsubst, and pass the output with \`-f -\`.`
       skip(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
     } else complete.push(withKustomizedNamespace(manifest, kustomizations))

@@ -1,7 +1,7 @@
 import { troupeAnnotations } from "../../config/annotations.ts"
 import type { ConfigurationFacts, LabelSelector, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
-import { matchesAny } from "../../config/selector.ts"
+import { matchesAnySelector } from "../../config/selector.ts"
 import { findPoolWarnings } from "./pool-warnings.ts"
 
 /** A setting that is valid, but probably a mistake. */
@@ -44,7 +44,7 @@ export function* findConfigurationWarnings(facts: ConfigurationFacts): Iterable<
       ({ spec }) =>
         selectsAllPools(spec) ||
         (spec.ipAddressPools ?? []).includes(name) ||
-        matchesAny(spec.ipAddressPoolSelectors ?? [], labels),
+        matchesAnySelector(spec.ipAddressPoolSelectors ?? [], labels),
     )
     if (!announced) {
       const text = "its addresses are assigned, but not reachable: no advertisement selects this pool"

@@ -4,7 +4,7 @@ import { needsReconcile } from "../../actors/allocator/allocator.ts"
 import { readAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
 import { decodeProbeConflicts, probeConfigMap } from "../../config/address-probes.ts"
-import { parseRecords, retentionConfigMap } from "../../config/address-records.ts"
+import { parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
 import { compileConfiguration, selectAllocationFacts } from "../../config/compile.ts"
 import type { ConfigurationFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
@@ -13,7 +13,7 @@ import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
 import { decideAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
 import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
-import { findConfigurationUses, findServiceUses } from "../../decisions/allocation/known-uses.ts"
+import { findAddressesInConfiguration, findAddressesInServices } from "../../decisions/allocation/known-uses.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
@@ -62,7 +62,7 @@ export class AllocationSimulator {
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = dataOf(retentionConfigMap)
     this.#options = options
     this.#reservations = new Reservations(parseDurationMs(retention) ?? 0)
-    this.#reservations.retention.merge(new Map(), parseRecords(assignments).records, nowMs)
+    this.#reservations.retention.merge(new Map(), parseAddressRecords(assignments).records, nowMs)
     for (const [address, mac] of decodeProbeConflicts(dataOf(probeConfigMap)))
       this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
     this.#queue = new ReconcileQueue(this.#reservations.retention)
@@ -76,7 +76,7 @@ export class AllocationSimulator {
 
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
   configure(configuration: ConfigurationFacts): readonly ValidationError[] {
-    this.#reservations.setKnownUses("configuration", findConfigurationUses(configuration))
+    this.#reservations.setKnownUses("configuration", findAddressesInConfiguration(configuration))
     const compiled = compileConfiguration(selectAllocationFacts(configuration), { namespace: this.#options.namespace })
     if (!compiled.ok) return compiled.error
     if (!isDeepStrictEqual(this.#pools, compiled.value.pools)) this.#replacePools(compiled.value.pools)
@@ -88,7 +88,7 @@ export class AllocationSimulator {
     const { key } = facts
     const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
-    this.#reservations.setKnownUses(key, findServiceUses(facts, loadBalancerClass))
+    this.#reservations.setKnownUses(key, findAddressesInServices(facts, loadBalancerClass))
     if ((facts.loadBalancerClass ?? "") !== loadBalancerClass || (entry === undefined && !needsReconcile(facts))) {
       this.#services.delete(key)
       this.#reservations.retention.release(key, nowMs)

@@ -11,7 +11,7 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import { selectsAny } from "../../config/selector.ts"
+import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -201,7 +201,9 @@ function view(
 
 /** Returns the names of the BGPPeers that select the node. */
 const peersFor = (snapshot: Snapshot, node: NodeFacts | undefined): readonly string[] =>
-  snapshot.peers.filter(({ nodeSelectors }) => selectsAny(nodeSelectors, node?.labels ?? {})).map(({ name }) => name)
+  snapshot.peers
+    .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, node?.labels ?? {}))
+    .map(({ name }) => name)
 
 /** Filters peers by an advertisement's list. An empty list selects all. */
 const peersOf = (peers: readonly string[], named: readonly string[]): readonly string[] =>

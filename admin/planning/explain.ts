@@ -9,7 +9,7 @@ import {
   poolAnnotation,
   parseRequestedAddresses,
   getRequestedPool,
-  getSharingTerms,
+  getSharingConstraints,
   getRequestedPools,
 } from "../../decisions/allocation/request.ts"
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
@@ -150,7 +150,7 @@ function describeRequest(service: ServiceFacts): readonly string[] {
   const { type, loadBalancerClass, clusterIPs, ipFamilyPolicy, ipFamilies, externalTrafficPolicy } = service
   const requested = parseRequestedAddresses(service)
   const pool = getRequestedPool(service)
-  const { sharing, ports } = getSharingTerms(service)
+  const { sharing, ports } = getSharingConstraints(service)
   return [
     `type ${type}${loadBalancerClass === undefined ? "" : `, class ${loadBalancerClass}`}`,
     `${ipFamilyPolicy || "SingleStack"} ${ipFamilies.join(", ")}, cluster IPs ${clusterIPs.join(", ") || "none"}`,

@@ -1,5 +1,5 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
-import type { PoliciesStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
+import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
@@ -89,7 +89,7 @@ function heartbeatRows(interfaces: Readonly<Record<string, HeartbeatStatus>>): s
   return rows.length > 0 ? rows : [["heartbeats", "none received, so only gossip detects failures"]]
 }
 
-function policiesText({ state, reason, claims }: PoliciesStatus): string {
+function policiesText({ state, reason, claims }: ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
   return `by policy, ${claims} addresses claimed`
 }

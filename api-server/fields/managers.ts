@@ -3,7 +3,7 @@ import type { OpenApiSchema } from "../definition.ts"
 import { isJsonEqual, isObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
 import { ApiError } from "../status.ts"
 import { computeAppliedFields, compareFields } from "./compare.ts"
-import { mergeApplied, removeFields } from "./merge.ts"
+import { mergeAppliedFields, removeFields } from "./merge.ts"
 import { FieldSet } from "./set.ts"
 
 // Field ownership (`metadata.managedFields`) and server-side apply.
@@ -19,7 +19,7 @@ interface Manager {
 
 type Managers = Map<string, Manager>
 
-export interface FieldWrite {
+export interface FieldManagerWrite {
   readonly manager: string
   readonly apiVersion: string
   readonly subresource: string
@@ -52,7 +52,7 @@ const unowned = [
  * Returns the `managedFields` after a create, replace or patch. The writer takes ownership of the fields that it
  * changed.
  */
-export function updateManagedFields(old: KubeObject, now: KubeObject, write: FieldWrite): ManagedFieldsEntry[] {
+export function updateManagedFields(old: KubeObject, now: KubeObject, write: FieldManagerWrite): ManagedFieldsEntry[] {
   const submitted = now.metadata.managedFields
   if (submitted?.length === 1 && submitted[0] !== undefined && Object.keys(submitted[0]).length === 0) return []
   let managers = decode(submitted)
@@ -63,13 +63,13 @@ export function updateManagedFields(old: KubeObject, now: KubeObject, write: Fie
   for (const manager of managers.values()) manager.fields = manager.fields.difference(taken).difference(removed)
   if (!taken.empty) {
     const key = keyOf(write.manager, "Update", write)
-    const mine = managers.get(key)
+    const own = managers.get(key)
     managers.set(key, {
       name: write.manager,
       operation: "Update",
       apiVersion: write.apiVersion,
       subresource: write.subresource,
-      fields: mine === undefined ? taken : mine.fields.union(taken),
+      fields: own === undefined ? taken : own.fields.union(taken),
       time: write.time,
     })
   }
@@ -80,12 +80,17 @@ export function updateManagedFields(old: KubeObject, now: KubeObject, write: Fie
  * Performs a server-side apply.
  * @throws {ApiError} 409 with one cause for each field that another manager owns with a different value.
  */
-export function serverSideApply(live: KubeObject, applied: KubeObject, write: FieldWrite, force: boolean): KubeObject {
+export function serverSideApply(
+  live: KubeObject,
+  applied: KubeObject,
+  write: FieldManagerWrite,
+  force: boolean,
+): KubeObject {
   const managers = decode(live.metadata.managedFields)
   const key = keyOf(write.manager, "Apply", write)
   const before = managers.get(key)
   const fields = ownable(computeAppliedFields(write.schema, stripped(applied)), write)
-  const mine: Manager = {
+  const own: Manager = {
     name: write.manager,
     operation: "Apply",
     apiVersion: write.apiVersion,
@@ -93,9 +98,9 @@ export function serverSideApply(live: KubeObject, applied: KubeObject, write: Fi
     fields,
     time: before?.time,
   }
-  managers.set(key, mine)
+  managers.set(key, own)
   const base = stripped(live)
-  let merged = mergeApplied(write.schema, base, stripped(applied))
+  let merged = mergeAppliedFields(write.schema, base, stripped(applied))
   if (before !== undefined) {
     const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldSet())
     merged = removeFields(write.schema, merged, before.fields.difference(owned), owned)
@@ -111,7 +116,7 @@ export function serverSideApply(live: KubeObject, applied: KubeObject, write: Fi
   for (const [other, manager] of managers) {
     if (other !== key) manager.fields = manager.fields.difference(clashes.get(manager)).difference(changes.removed)
   }
-  if (!isJsonEqual(base, merged)) mine.time = write.time
+  if (!isJsonEqual(base, merged)) own.time = write.time
   const result = (isObject(merged) ? merged : {}) as KubeObject
   return {
     ...result,
@@ -123,18 +128,16 @@ export function serverSideApply(live: KubeObject, applied: KubeObject, write: Fi
 
 function conflictOf(clashes: ReadonlyMap<Manager, FieldSet>): ApiError {
   const byManager = [...clashes]
-    .map(([manager, fields]) => ({ who: shownManager(manager), paths: [...fields.paths()].map(shownPath).sort() }))
-    .sort((a, b) => (a.who < b.who ? -1 : 1))
-  const causes = byManager.flatMap(({ who: owner, paths }) =>
+    .map(([manager, fields]) => ({ owner: shownManager(manager), paths: [...fields.paths()].map(shownPath).sort() }))
+    .sort((a, b) => (a.owner < b.owner ? -1 : 1))
+  const causes = byManager.flatMap(({ owner, paths }) =>
     paths.map((field) => ({ reason: "FieldManagerConflict", message: `conflict with ${owner}`, field })),
   )
   const text =
     causes.length === 1
       ? `1 conflict: ${causes[0]?.message}: ${causes[0]?.field}`
       : `${causes.length} conflicts: ${byManager
-          .map(({ who: owner, paths }) =>
-            [`conflicts with ${owner}:`, ...paths.map((field) => `- ${field}`)].join("\n"),
-          )
+          .map(({ owner, paths }) => [`conflicts with ${owner}:`, ...paths.map((field) => `- ${field}`)].join("\n"))
           .join("\n")}`
   return new ApiError(409, "Conflict", `Apply failed with ${text}`, { causes })
 }
@@ -162,7 +165,7 @@ function stripped(object: KubeObject): KubeObject {
   return { ...object, metadata: omit(object.metadata, "managedFields") }
 }
 
-function ownable(fields: FieldSet, write: FieldWrite): FieldSet {
+function ownable(fields: FieldSet, write: FieldManagerWrite): FieldSet {
   const metadata = new FieldSet()
   metadata.insert(["f:metadata"])
   let result = fields.difference(metadata)

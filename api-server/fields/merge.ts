@@ -4,33 +4,33 @@ import { getFieldSchema, toItemPathElement, getMergeShape, toValuePathElement } 
 import type { FieldSet } from "./set.ts"
 
 /** Merges the applied configuration into the live value. Maps and keyed lists are merged, and other values are replaced. */
-export function mergeApplied(schema: OpenApiSchema | undefined, live: unknown, applied: unknown): unknown {
+export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unknown, applied: unknown): unknown {
   if (live === undefined || live === null) return cloneJson(applied)
   const shape = getMergeShape(schema, applied)
   if (shape === "atomic" || shape !== getMergeShape(schema, live)) return cloneJson(applied)
   if (shape === "map" && isObject(live) && isObject(applied)) {
     const result: JsonObject = cloneJson(live)
     for (const [key, value] of Object.entries(applied)) {
-      setField(result, key, mergeApplied(getFieldSchema(schema, key), getField(live, key), value))
+      setField(result, key, mergeAppliedFields(getFieldSchema(schema, key), getField(live, key), value))
     }
     return result
   }
   if (!Array.isArray(live) || !Array.isArray(applied)) return cloneJson(applied)
   const step = (item: unknown) => (isObject(item) ? toItemPathElement(schema, item) : toValuePathElement(item))
-  const mine = new Map(applied.map((item: unknown) => [step(item), item]))
+  const own = new Map(applied.map((item: unknown) => [step(item), item]))
   const kept = live.map((item: unknown) => {
-    const wanted = mine.get(step(item))
-    mine.delete(step(item))
-    return wanted === undefined ? cloneJson(item) : mergeApplied(schema?.items, item, wanted)
+    const wanted = own.get(step(item))
+    own.delete(step(item))
+    return wanted === undefined ? cloneJson(item) : mergeAppliedFields(schema?.items, item, wanted)
   })
-  return [...kept, ...[...mine.values()].map(cloneJson)]
+  return [...kept, ...[...own.values()].map(cloneJson)]
 }
 
-/** Removes the fields in `gone`, which a manager no longer applies, unless they contain a field in `kept`. */
+/** Removes the fields in `removed`, which a manager no longer applies, unless they contain a field in `kept`. */
 export function removeFields(
   schema: OpenApiSchema | undefined,
   value: unknown,
-  gone: FieldSet,
+  removed: FieldSet,
   kept: FieldSet | undefined,
 ): unknown {
   const shape = getMergeShape(schema, value)
@@ -40,7 +40,7 @@ export function removeFields(
       const left = remaining(
         getFieldSchema(schema, key),
         item,
-        gone.children.get(`f:${key}`),
+        removed.children.get(`f:${key}`),
         kept?.children.get(`f:${key}`),
       )
       if (left !== undefined) setField(result, key, left)
@@ -51,7 +51,7 @@ export function removeFields(
   const step = (item: unknown) => (isObject(item) ? toItemPathElement(schema, item) : toValuePathElement(item))
   return value
     .map((item: unknown) =>
-      remaining(schema?.items, item, gone.children.get(step(item)), kept?.children.get(step(item))),
+      remaining(schema?.items, item, removed.children.get(step(item)), kept?.children.get(step(item))),
     )
     .filter((item) => item !== undefined)
 }
@@ -59,15 +59,15 @@ export function removeFields(
 function remaining(
   schema: OpenApiSchema | undefined,
   value: unknown,
-  gone: FieldSet | undefined,
+  removed: FieldSet | undefined,
   kept: FieldSet | undefined,
 ): unknown {
-  if (gone === undefined) return value
+  if (removed === undefined) return value
   if (kept === undefined || kept.empty) {
-    if (gone.member) return undefined
-    const left = removeFields(schema, value, gone, undefined)
+    if (removed.member) return undefined
+    const left = removeFields(schema, value, removed, undefined)
     const emptied = isObject(left) ? Object.keys(left).length === 0 : Array.isArray(left) && left.length === 0
     return emptied ? undefined : left
   }
-  return removeFields(schema, value, gone, kept)
+  return removeFields(schema, value, removed, kept)
 }

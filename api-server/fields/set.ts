@@ -38,9 +38,9 @@ export class FieldSet {
   #add(other: FieldSet): void {
     this.member ||= other.member
     for (const [step, child] of other.children) {
-      const mine = this.children.get(step) ?? new FieldSet()
-      this.children.set(step, mine)
-      mine.#add(child)
+      const own = this.children.get(step) ?? new FieldSet()
+      this.children.set(step, own)
+      own.#add(child)
     }
   }
 

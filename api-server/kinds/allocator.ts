@@ -49,7 +49,7 @@ export class ServiceAllocator {
     this.#nodePorts.clear()
   }
 
-  addressTaken(address: string): boolean {
+  isAddressInUse(address: string): boolean {
     return this.#addresses.has(parseIp(address) ?? address)
   }
 
@@ -59,7 +59,7 @@ export class ServiceAllocator {
     return ip !== undefined && this.#networks.some((network) => prefixContains(network, ip))
   }
 
-  portTaken(port: number, protocol: string): boolean {
+  isPortInUse(port: number, protocol: string): boolean {
     return this.#nodePorts.has(`${protocol}/${port}`)
   }
 
@@ -87,7 +87,7 @@ export class ServiceAllocator {
     const start = this.#advance()
     for (let i = 0; i < size; i++) {
       const port = low + ((start + i) % size)
-      if (!this.portTaken(port, protocol) && !except.has(`${protocol}/${port}`)) return port
+      if (!this.isPortInUse(port, protocol) && !except.has(`${protocol}/${port}`)) return port
     }
     return undefined
   }

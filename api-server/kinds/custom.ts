@@ -5,13 +5,13 @@ import type { ServedKind } from "./kind.ts"
 import { preserveSpecOrStatus } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
-export type Conversion = (object: KubeObject, toVersion: string) => KubeObject
+export type VersionConverter = (object: KubeObject, toVersion: string) => KubeObject
 
 const verbs = ["delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"]
 const text: OpenApiSchema = { type: "string" }
 
 /** Returns one `ServedKind` for each served version of a CRD. Objects are stored in the storage version. */
-export function createCustomKinds(definition: ResourceDefinition, convert: Conversion | undefined): ServedKind[] {
+export function createCustomKinds(definition: ResourceDefinition, convert: VersionConverter | undefined): ServedKind[] {
   const { group, versions } = definition.spec
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
   return versions
@@ -24,7 +24,7 @@ function customKind(
   version: ServedDefinitionVersion,
   storageApiVersion: string,
   storage: string,
-  convert: Conversion | undefined,
+  convert: VersionConverter | undefined,
 ): ServedKind {
   const { group, names, scope } = definition.spec
   const apiVersion = `${group}/${version.name}`

@@ -186,9 +186,9 @@ function checkAffinity(service: KubeObject, out: StatusCause[]): void {
 
 function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: StatusCause[]): void {
   const before = getStringAt(old, "spec", "type")
-  const had = getArrayAt(old, "spec", "clusterIPs")
+  const previous = getArrayAt(old, "spec", "clusterIPs")
   const now = getArrayAt(service, "spec", "clusterIPs")
-  if (type !== "ExternalName" && before !== "ExternalName" && had[0] !== undefined && had[0] !== now[0]) {
+  if (type !== "ExternalName" && before !== "ExternalName" && previous[0] !== undefined && previous[0] !== now[0]) {
     out.push(invalidValue("spec.clusterIPs[0]", now.length === 0 ? "" : now, "may not change once set"))
   }
   if (type === "LoadBalancer" && before === "LoadBalancer") {

@@ -125,7 +125,9 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
   if (hasNodePorts(service) && mayHaveNodePorts(old)) {
     for (const port of portsOf(service)) {
       if (port["nodePort"] !== undefined) continue
-      const before = portsOf(old).find((had) => had["port"] === port["port"] && had["protocol"] === port["protocol"])
+      const before = portsOf(old).find(
+        (previous) => previous["port"] === port["port"] && previous["protocol"] === port["protocol"],
+      )
       if (before?.["nodePort"] !== undefined) port["nodePort"] = before["nodePort"]
     }
   }
@@ -154,7 +156,7 @@ function dropForType(service: KubeObject, old: KubeObject): void {
   }
   if (mayHaveNodePorts(old) && !mayHaveNodePorts(service)) {
     for (const [i, port] of portsOf(service).entries()) {
-      const before = portsOf(old).find((had) => had["nodePort"] === port["nodePort"]) ?? portsOf(old)[i]
+      const before = portsOf(old).find((previous) => previous["nodePort"] === port["nodePort"]) ?? portsOf(old)[i]
       if (before?.["nodePort"] === port["nodePort"]) delete port["nodePort"]
     }
   }
@@ -258,20 +260,20 @@ function clusterAddresses(
   const spec = specOf(service)
   const wanted = getArrayAt(service, "spec", "clusterIPs").map(formatValue)
   if (wanted.length === 0 && getStringAt(spec, "clusterIP") !== "") wanted.push(getStringAt(spec, "clusterIP"))
-  const had = getArrayAt(old, "spec", "clusterIPs")
+  const previous = getArrayAt(old, "spec", "clusterIPs")
   const result: string[] = []
   const crossed = wrongFamilies(service, wanted)
   if (crossed.length > 0) return crossed
   for (const [i, family] of getArrayAt(service, "spec", "ipFamilies").map(formatValue).entries()) {
     const requested = wanted[i]
     if (requested !== undefined) {
-      const owned = had.includes(requested)
+      const owned = previous.includes(requested)
       const fail = (reason: string) =>
         invalidValue("spec.clusterIPs", [requested], `failed to allocate IP ${requested}: ${reason}`)
       if (!owned && !allocator.covers(requested)) {
         return [fail("the provided network does not match the current range")]
       }
-      if (!owned && allocator.addressTaken(requested)) return [fail("provided IP is already allocated")]
+      if (!owned && allocator.isAddressInUse(requested)) return [fail("provided IP is already allocated")]
       result.push(requested)
       continue
     }
@@ -307,19 +309,19 @@ function nodePorts(
   service: KubeObject,
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
-  const had = new Set(old === undefined ? [] : usedPorts(old))
-  const mine = new Set<string>()
+  const previous = new Set(old === undefined ? [] : usedPorts(old))
+  const own = new Set<string>()
   for (const [i, port] of portsOf(service).entries()) {
     const number = port["nodePort"]
     if (typeof number !== "number") continue
     const field = `spec.ports[${i}].nodePort`
     const protocol = getStringAt(port, "protocol")
     const id = `${protocol}/${number}`
-    if (mine.has(id)) return [duplicateValue(field, number)]
-    if (!had.has(id) && allocator.portTaken(number, protocol)) {
+    if (own.has(id)) return [duplicateValue(field, number)]
+    if (!previous.has(id) && allocator.isPortInUse(number, protocol)) {
       return [invalidValue(field, number, "provided port is already allocated")]
     }
-    mine.add(id)
+    own.add(id)
   }
   for (const [i, port] of portsOf(service).entries()) {
     if (port["nodePort"] !== undefined || !hasNodePorts(service)) continue
@@ -327,12 +329,12 @@ function nodePorts(
     // Ports that differ only in their protocol share one node port.
     const twin = portsOf(service).find((other) => other["port"] === port["port"] && other["nodePort"] !== undefined)
     const shared = typeof twin?.["nodePort"] === "number" ? twin["nodePort"] : undefined
-    const usable = shared !== undefined && !mine.has(`${protocol}/${shared}`) && !allocator.portTaken(shared, protocol)
-    const free = usable ? shared : allocator.nodePort(protocol, mine)
+    const usable = shared !== undefined && !own.has(`${protocol}/${shared}`) && !allocator.isPortInUse(shared, protocol)
+    const free = usable ? shared : allocator.nodePort(protocol, own)
     if (free === undefined)
       return [invalidValue(`spec.ports[${i}].nodePort`, 0, "failed to allocate a nodePort: range is full")]
     port["nodePort"] = free
-    mine.add(`${protocol}/${free}`)
+    own.add(`${protocol}/${free}`)
   }
   return []
 }

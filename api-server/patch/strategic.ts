@@ -75,7 +75,7 @@ function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch:
         setField(
           result,
           field,
-          list.filter((item: unknown) => !value.some((gone: unknown) => isJsonEqual(gone, item))),
+          list.filter((item: unknown) => !value.some((removed: unknown) => isJsonEqual(removed, item))),
         )
       }
       continue
@@ -110,7 +110,7 @@ function mergeLists(
       .map((item) => (isObject(item) ? withoutDirectives(item) : cloneJson(item)))
   }
   if (rule.key === undefined) {
-    return [...cloneJson(old), ...patch.filter((item) => !old.some((had: unknown) => isJsonEqual(had, item)))]
+    return [...cloneJson(old), ...patch.filter((item) => !old.some((previous: unknown) => isJsonEqual(previous, item)))]
   }
   const { key } = rule
   const result: unknown[] = cloneJson(old)
@@ -121,11 +121,11 @@ function mergeLists(
     const id = getField(item, key)
     if (id === undefined)
       throw badRequestError(`map: ${stringifyExactJson(item)} does not contain declared merge key: ${key}`)
-    const position = result.findIndex((had) => isObject(had) && isJsonEqual(getField(had, key), id))
-    const had = result[position]
+    const position = result.findIndex((previous) => isObject(previous) && isJsonEqual(getField(previous, key), id))
+    const previous = result[position]
     if (item["$patch"] === "delete") {
       if (position >= 0) result.splice(position, 1)
-    } else if (isObject(had)) result[position] = mergeMaps(schema?.items, had, item)
+    } else if (isObject(previous)) result[position] = mergeMaps(schema?.items, previous, item)
     else added.push(mergeMaps(schema?.items, {}, item))
   }
   return inPatchOrder(result, added, patch, (item) => (isObject(item) ? getField(item, key) : undefined))

@@ -18,10 +18,10 @@ export function pruneUnknownFields(
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     const below = getFieldSchema(schema, key)
-    const here = path === "" ? key : `${path}.${key}`
-    if (below !== undefined) setField(result, key, pruneUnknownFields(below, item, here, unknown))
+    const fieldPath = path === "" ? key : `${path}.${key}`
+    if (below !== undefined) setField(result, key, pruneUnknownFields(below, item, fieldPath, unknown))
     else if (open || embedded(schema, key)) setField(result, key, item)
-    else unknown.push(here)
+    else unknown.push(fieldPath)
   }
   return result
 }

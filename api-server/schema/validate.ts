@@ -19,11 +19,11 @@ function check(schema: OpenApiSchema | undefined, value: unknown, path: string, 
   if (schema === undefined || value === undefined || out.length >= MAX_CAUSES) return
   if (value === null && schema.nullable === true) return
   if (!matchesSchemaType(schema, value)) {
-    const got = getJsonTypeName(value)
+    const actual = getJsonTypeName(value)
     const wanted = schema["x-kubernetes-int-or-string"] === true ? "integer,string" : (schema.type ?? "")
     out.push({
       reason: "FieldValueTypeInvalid",
-      message: `Invalid value: "${got}": ${path} in body must be of type ${wanted}: "${got}"`,
+      message: `Invalid value: "${actual}": ${path} in body must be of type ${wanted}: "${actual}"`,
       field: path,
     })
     return

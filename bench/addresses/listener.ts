@@ -2,7 +2,7 @@
 // each address since the previous line. Times are CLOCK_MONOTONIC.
 import { createInterface } from "node:readline"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createRawLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/raw-loop.ts"
 import { decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 
@@ -13,7 +13,7 @@ export interface FirstAnnouncements {
 }
 
 const [name] = process.argv.slice(2)
-const loop = createRawLoop()
+const loop = createPollLoop()
 const port = createPacketPort(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined

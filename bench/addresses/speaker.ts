@@ -42,7 +42,7 @@ const gossip: GossipThreadConfig = {
   bindAddress: address,
   bindPort: 7946,
   profile: "lan",
-  silentUntilPeers: true,
+  isSilentUntilPeers: true,
   nodeMeta: { version: nodeMetaVersion, macs: [] },
 }
 const layer2: Layer2ThreadConfig = {

@@ -1,12 +1,12 @@
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
-import { run } from "../../lab/run.ts"
+import { runProgram } from "../../lab/run.ts"
 import { until } from "../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { withParentDeathSignal, killAndWait } from "../../dev-cluster/process.ts"
-import { type RequestResult, hasReusedPort, startSteadyClient } from "../../dev-cluster/steady-client.ts"
+import { type RequestResult, hasReusedPort, startPollingClient } from "../../dev-cluster/steady-client.ts"
 import { waitForSpeakers } from "../../dev-cluster/troupe.ts"
 import { loseExclusively } from "./exclusive.ts"
 
@@ -35,7 +35,7 @@ const settledMs = 15_000
 const lastAnswerMs = 2_500
 
 const setLink = ({ layout }: DevCluster, node: string, is: "up" | "down") =>
-  run("ip", ["-n", layout.switch.namespace, "link", "set", node, is])
+  runProgram("ip", ["-n", layout.switch.namespace, "link", "set", node, is])
 
 /**
  * Waits for the cluster to settle, then fails a node while a client sends requests to each address. Returns one result per
@@ -49,7 +49,7 @@ export async function lose(
 ): Promise<{ readonly loss: NodeLoss; readonly outcomes: readonly NodeLossResult[] }> {
   for (const ip of ips) await forgetConnections(cluster, ip)
   const pods = watchPods(cluster)
-  const clients = ips.map((ip) => startSteadyClient(cluster.layout.client.namespace, ip))
+  const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
     await setTimeout(settledMs)
     const loss = await choose()
@@ -79,7 +79,7 @@ export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip
 /** Flushes conntrack entries, which last two minutes and would otherwise affect the next run. */
 async function forgetConnections({ layout }: DevCluster, ip: string): Promise<void> {
   for (const { namespace } of layout.nodes)
-    await run("ip", ["netns", "exec", namespace, "conntrack", "--delete", "--orig-dst", ip])
+    await runProgram("ip", ["netns", "exec", namespace, "conntrack", "--delete", "--orig-dst", ip])
 }
 
 /** Follows the condition `Ready` of the application's Pods. Each node has one Pod. */

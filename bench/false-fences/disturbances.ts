@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises"
 import { systemNamespace } from "../../lab/objects.ts"
-import { run } from "../../lab/run.ts"
+import { runProgram } from "../../lab/run.ts"
 import { until } from "../../lab/wait.ts"
 import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
@@ -95,6 +95,6 @@ add chain bridge loss forwarded { type filter hook forward priority 0; }
 add rule bridge loss forwarded numgen random mod 100 < ${percent} drop`
   // npm puts the programs of packages first on the PATH, and one of them is called nft too.
   const nft = ["netns", "exec", cluster.layout.switch.namespace, "/usr/sbin/nft", "--file", "-"]
-  const { code, error } = await run("ip", nft, { input: `${rules}\n` })
+  const { code, error } = await runProgram("ip", nft, { input: `${rules}\n` })
   if (code !== 0) throw new Error(`the switch cannot lose frames: ${error}`)
 }

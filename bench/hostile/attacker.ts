@@ -4,7 +4,7 @@ import dgram from "node:dgram"
 import net from "node:net"
 import tls from "node:tls"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createRawLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/raw-loop.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { encodeMessage } from "../../protocols/memberlist/message.ts"
 import { versionBytes } from "../../protocols/memberlist/numbers.ts"
@@ -50,7 +50,7 @@ async function datagrams(perSecond: number, packets: readonly Uint8Array[]): Pro
 /** Sends 2,000 ARP claims for the address per second, each with a different MAC. */
 async function forgedClaims(text: string): Promise<void> {
   const claimed = parseIp(text)
-  const packets = createPacketPort(createRawLoop())
+  const packets = createPacketPort(createPollLoop())
   const links = packets.interfaces()
   const link = links.ok ? links.value.find(({ name }) => name === "eth0") : undefined
   if (claimed === undefined || link === undefined) throw new Error(`nothing to claim: ${text}`)

@@ -1,11 +1,11 @@
 // `arp-delay.ts INTERFACE ADDRESS SECONDS`: sends an ARP request every 20 ms, and prints the longest wait for a reply in ms.
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createRawLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/raw-loop.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 const [name, address = "", seconds] = process.argv.slice(2)
-const loop = createRawLoop()
+const loop = createPollLoop()
 const port = createPacketPort(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined

@@ -91,7 +91,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
 }
 
 function* takenPorts(pods: readonly JsonObject[]): Iterable<MigrationFinding> {
-  const takers = new Map<number, string>()
+  const ownerByPort = new Map<number, string>()
   const hasEnded = (pod: JsonObject) => ["Succeeded", "Failed"].includes(asString(getObjectAt(pod, "status")["phase"]))
   for (const pod of pods.filter((one) => !hasEnded(one))) {
     const { hostNetwork, containers } = getObjectAt(pod, "spec")
@@ -100,9 +100,9 @@ function* takenPorts(pods: readonly JsonObject[]): Iterable<MigrationFinding> {
       .filter(isObject)
       .flatMap((one) => asArray(one["ports"]).filter(isObject))) {
       const number = asNumber(port["hostPort"]) || (hostNetwork === true ? asNumber(port["containerPort"]) : 0)
-      if (ports.includes(number)) takers.set(number, `${asString(namespace)}/${asString(name)}`)
+      if (ports.includes(number)) ownerByPort.set(number, `${asString(namespace)}/${asString(name)}`)
     }
   }
-  for (const [port, pod] of takers)
+  for (const [port, pod] of ownerByPort)
     yield createFinding("first", `port ${port}`, `Pod ${pod} uses this host port, which the speaker needs`)
 }

@@ -5,7 +5,7 @@ import { createGzip } from "node:zlib"
 import tar from "tar-stream"
 
 /** A compressed tar archive that is being written. */
-export interface Archive {
+export interface SupportArchive {
   /** Adds a file. Returns false if the size limit excludes it. */
   add(name: string, content: string): Promise<boolean>
   /** Adds a file regardless of the size limit. */
@@ -16,7 +16,12 @@ export interface Archive {
 }
 
 /** Streams a `.tar.gz` to `output`. `limitBytes` applies before compression. */
-export function startArchive(output: Writable, directory: string, nowMs: number, limitBytes: number): Archive {
+export function startSupportArchive(
+  output: Writable,
+  directory: string,
+  nowMs: number,
+  limitBytes: number,
+): SupportArchive {
   const pack = tar.pack()
   const written = pipeline(pack, createGzip(), output)
   let failure: unknown

@@ -10,7 +10,7 @@ const maxPerPrefix = 16
  * Removes known secrets from any text, also in base64, hexadecimal, URL and JSON encoding. It catches copies that `redact.ts`
  * does not recognize, and scans each text once.
  */
-export class Scrubber {
+export class SecretScrubber {
   /** The strings to remove, grouped by their prefix. Each group is sorted longest first. */
   readonly #needles = new Map<string, string[]>()
   /** Hashes of the first three characters of all search strings, to skip most positions quickly. */
@@ -59,14 +59,14 @@ export class Scrubber {
   }
 
   #addNeedle(needle: string, certain: boolean): void {
-    const beginning = needle.slice(0, minLength)
-    const alike = this.#needles.get(beginning) ?? []
+    const prefix = needle.slice(0, minLength)
+    const alike = this.#needles.get(prefix) ?? []
     if (alike.includes(needle)) return
     if (!certain && alike.length >= maxPerPrefix) {
       this.#skipped++
       return
     }
-    this.#needles.set(beginning, alike)
+    this.#needles.set(prefix, alike)
     this.#prefixHashes[hashAt(needle, 0)] = 1
     const shorter = alike.findIndex(({ length }) => length < needle.length)
     alike.splice(shorter === -1 ? alike.length : shorter, 0, needle)

@@ -9,10 +9,10 @@ export function addActorsCommand(program: TroupeCommand, exit: (code: number) =>
     .notes(`${daemonSelectionHelp}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
-    .action(async (options) => exit(await (await import("./actors.ts")).actorsCommand(options)))
+    .action(async (options) => exit(await (await import("./actors.ts")).runActorsCommand(options)))
   addDaemonOptions(actors.command("kill <path>"))
     .description("Crash the actor PATH or PROCESS:PATH (labs and tests only)")
     .action(async (path: string, _: unknown, command: TroupeCommand) =>
-      exit(await (await import("./actors.ts")).killCommand(path, command.optsWithGlobals())),
+      exit(await (await import("./actors.ts")).runKillCommand(path, command.optsWithGlobals())),
     )
 }

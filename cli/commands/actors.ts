@@ -1,4 +1,4 @@
-import type { TreeNode } from "../../supervision/introspection.ts"
+import type { ActorTreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { type ActorsResponse, fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -15,7 +15,7 @@ export interface ActorsOptions extends DaemonOptions {
  * Runs `troupe actors` and returns the exit code.
  * @throws {UserError} if no daemon is found.
  */
-export const actorsCommand = (options: ActorsOptions): Promise<number> =>
+export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
   withDaemons(options, async ({ daemons, missing }) => {
     const answers: Record<string, ActorsResponse> = {}
     const silent = [...missing]
@@ -32,7 +32,7 @@ export const actorsCommand = (options: ActorsOptions): Promise<number> =>
       for (const [name, { tree, counters }] of Object.entries(answers)) {
         const { actors, messages, restarts, deadLetters } = counters
         if (name !== "") print(`${name}:`)
-        print(renderTree(tree))
+        print(renderActorTree(tree))
         print(`${actors} actors, ${messages} messages, ${restarts} restarts, ${deadLetters} dead letters\n`)
       }
     for (const one of silent) printError(`troupe: ${one}`)
@@ -43,7 +43,7 @@ export const actorsCommand = (options: ActorsOptions): Promise<number> =>
  * Crashes the actor `PATH` or `PROCESS:PATH`, and returns the exit code.
  * @throws {UserError} if the actor is ambiguous or does not exist.
  */
-export const killCommand = (target: string, options: DaemonOptions): Promise<number> =>
+export const runKillCommand = (target: string, options: DaemonOptions): Promise<number> =>
   withDaemons(options, async ({ daemons }) => {
     const [process, path] = target.startsWith("/") ? ["", target] : target.split(":", 2)
     const chosen = daemons.length === 1 ? daemons[0] : daemons.find(({ name }) => name === process)
@@ -57,7 +57,7 @@ export const killCommand = (target: string, options: DaemonOptions): Promise<num
   })
 
 /** Formats an actor tree with its restarts, queued messages and last errors. */
-export function renderTree(node: TreeNode, parent = "", depth = 0): string {
+export function renderActorTree(node: ActorTreeNode, parent = "", depth = 0): string {
   const name = node.path.slice(parent.length).replace(/^\/(?=.)/, "")
   const notes = [
     node.status === "running" ? "" : node.status,
@@ -68,5 +68,5 @@ export function renderTree(node: TreeNode, parent = "", depth = 0): string {
   ].filter((note) => note !== "")
   const label = `${"  ".repeat(depth)}${name}`.padEnd(36)
   const line = `${label} ${node.kind.padEnd(18)} ${node.thread.padEnd(10)} ${notes.join(", ")}`.trimEnd()
-  return [line, ...node.children.map((child) => renderTree(child, node.path, depth + 1))].join("\n")
+  return [line, ...node.children.map((child) => renderActorTree(child, node.path, depth + 1))].join("\n")
 }

@@ -12,7 +12,7 @@ export function addAddressesCommands(program: TroupeCommand, exit: (code: number
 Also works in a cluster that runs MetalLB.
 
 Exit code: 0 exported; 1 the cluster could not be read.`)
-    .action(async (options) => exit(await (await import("./addresses.ts")).exportCommand(options)))
+    .action(async (options) => exit(await (await import("./addresses.ts")).runExportCommand(options)))
   markClusterScoped(
     addInstallationOptions(addresses.command("import").description("Retain exported addresses for their Services")),
     "refuse",
@@ -22,5 +22,5 @@ Exit code: 0 exported; 1 the cluster could not be read.`)
 Run it before you create the Services or the pools. A Service that already has an address keeps it.
 
 Exit code: 0 all imported; 2 some were skipped; 1 the file is invalid, or the cluster could not be updated.`)
-    .action(async (options) => exit(await (await import("./addresses.ts")).importCommand(options)))
+    .action(async (options) => exit(await (await import("./addresses.ts")).runImportCommand(options)))
 }

@@ -24,7 +24,7 @@ Also needs create serviceaccounts/token in Troupe's namespace. A speaker with --
 Exit code: 0 all nodes captured; 1 a node did not.`)
     .action(async (words: string[], options) =>
       exit(
-        await (await import("./capture.ts")).captureCommand(parseCommandTarget(words, ["service", "peer"]), options),
+        await (await import("./capture.ts")).runCaptureCommand(parseCommandTarget(words, ["service", "peer"]), options),
       ),
     )
 }

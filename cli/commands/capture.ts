@@ -27,7 +27,7 @@ const responseTimeoutMs = 20_000
  * Runs `troupe capture` and returns the exit code.
  * @throws {UserError} if the target or a node is not found, or the output cannot be written.
  */
-export async function captureCommand(target: CommandTarget, options: CaptureOptions): Promise<number> {
+export async function runCaptureCommand(target: CommandTarget, options: CaptureOptions): Promise<number> {
   const maxPackets = positive("--packets", options.packets)
   const seconds = options.seconds === undefined ? Number.POSITIVE_INFINITY : positive("--seconds", options.seconds)
   const write = writeTo(options.write)

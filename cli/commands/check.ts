@@ -48,7 +48,7 @@ const created = [
  * Runs `troupe check --pre` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
-export function checkCommand(options: CheckOptions): Promise<number> {
+export function runCheckCommand(options: CheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const [version, lists, denied] = await Promise.all([
       cluster.request({ verb: "get", path: "/version", resource: "version" }),

@@ -13,5 +13,5 @@ Lease and ConfigMaps, and the CRDs of the group ${apiGroup} with their objects. 
 annotations.
 
 Exit code: 0 nothing is left; 2 something is left; 1 the cluster could not be read, or Troupe is still running.`)
-    .action(async (options) => exit(await (await import("./cleanup.ts")).cleanupCommand(options)))
+    .action(async (options) => exit(await (await import("./cleanup.ts")).runCleanupCommand(options)))
 }

@@ -27,7 +27,7 @@ interface Leftover {
   readonly removal: ApiRequest
 }
 
-const isOurs = (name: unknown): boolean => asString(name).startsWith(`${apiGroup}/`)
+const isOwn = (name: unknown): boolean => asString(name).startsWith(`${apiGroup}/`)
 const leaseName = "troupe-controller"
 /** An older Lease has no running holder. The leader renews it every few seconds, and releases it when it stops. */
 const staleMs = 60_000
@@ -36,7 +36,7 @@ const staleMs = 60_000
  * Runs `troupe cleanup` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read, or Troupe is still running.
  */
-export function cleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
+export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const left = await leftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
@@ -46,8 +46,8 @@ export function cleanupCommand({ yes = false, ...options }: CleanupOptions): Pro
     let failed = 0
     for (const { subject, removal } of left) {
       const answer = yes ? await cluster.request(removal) : undefined
-      const gone = answer?.ok === false && answer.error.kind === "refused" && answer.error.status === 404
-      if (answer?.ok === false && !gone) {
+      const isDeleted = answer?.ok === false && answer.error.kind === "refused" && answer.error.status === 404
+      if (answer?.ok === false && !isDeleted) {
         failed++
         printError(`troupe: cannot remove ${subject}: ${answer.error.message}`)
       } else print(yes ? `removed: ${subject}` : subject)
@@ -105,18 +105,18 @@ const deletion = ({ path, resource, kind }: Collection, object: JsonObject): Lef
 function conditionsOf(service: JsonObject): readonly Leftover[] {
   const { namespace, name, resourceVersion } = getObjectAt(service, "metadata")
   const all = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
-  const ours = all.filter(({ type }) => isOurs(type))
-  if (ours.length === 0) return []
+  const own = all.filter(({ type }) => isOwn(type))
+  if (own.length === 0) return []
   return [
     {
-      subject: `Service ${asString(namespace)}/${asString(name)}: condition ${ours.map(({ type }) => asString(type)).join(", ")}`,
+      subject: `Service ${asString(namespace)}/${asString(name)}: condition ${own.map(({ type }) => asString(type)).join(", ")}`,
       removal: {
         verb: "patch",
         path: `/api/v1/namespaces/${asString(namespace)}/services/${asString(name)}/status`,
         resource: "services/status",
         contentType: "application/merge-patch+json",
         // With the resourceVersion, the patch fails instead of overwriting a concurrent change.
-        body: { metadata: { resourceVersion }, status: { conditions: all.filter((one) => !ours.includes(one)) } },
+        body: { metadata: { resourceVersion }, status: { conditions: all.filter((one) => !own.includes(one)) } },
       },
     },
   ]
@@ -125,17 +125,17 @@ function conditionsOf(service: JsonObject): readonly Leftover[] {
 function taintsOf(node: JsonObject): readonly Leftover[] {
   const { name, resourceVersion } = getObjectAt(node, "metadata")
   const all = asArray(getObjectAt(node, "spec")["taints"]).filter(isObject)
-  const ours = all.filter(({ key }) => isOurs(key))
-  if (ours.length === 0) return []
+  const own = all.filter(({ key }) => isOwn(key))
+  if (own.length === 0) return []
   return [
     {
-      subject: `Node ${asString(name)}: taint ${ours.map(({ key }) => asString(key)).join(", ")}`,
+      subject: `Node ${asString(name)}: taint ${own.map(({ key }) => asString(key)).join(", ")}`,
       removal: {
         verb: "patch",
         path: `/api/v1/nodes/${asString(name)}`,
         resource: "nodes",
         contentType: "application/merge-patch+json",
-        body: { metadata: { resourceVersion }, spec: { taints: all.filter((one) => !ours.includes(one)) } },
+        body: { metadata: { resourceVersion }, spec: { taints: all.filter((one) => !own.includes(one)) } },
       },
     },
   ]

@@ -22,5 +22,5 @@ Secret data, passwords, tokens, private keys, and environment variables and anno
 wherever they occur, also in base64. Review the archive before you share it: it names your nodes, Services and addresses.
 
 Exit code: 0 the archive was written; 1 it was not.`)
-    .action(async (options) => exit(await (await import("./collect.ts")).collectCommand(options)))
+    .action(async (options) => exit(await (await import("./collect.ts")).runCollectCommand(options)))
 }

@@ -9,7 +9,7 @@ import { loadCluster } from "../../kubernetes/client/load.ts"
 import { getLabDirectory } from "../../admin/connect/local-labs.ts"
 import { pluralize } from "../../diagnosis/words.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Archive, startArchive } from "../collect/archive.ts"
+import { type SupportArchive, startSupportArchive } from "../collect/archive.ts"
 import {
   collectDaemon,
   createTcpTransport,
@@ -23,7 +23,7 @@ import { readLocalFiles } from "../collect/local.ts"
 import { readTail, withTruncationNote } from "../../admin/connect/log-text.ts"
 import { type DaemonPod, selectDaemonPods, readLog } from "../../admin/connect/pods.ts"
 import { redactObject, redactText } from "../collect/redact.ts"
-import { Scrubber } from "../collect/scrub.ts"
+import { SecretScrubber } from "../collect/scrub.ts"
 import { listArchivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
@@ -42,8 +42,8 @@ export interface CollectOptions extends ClusterOptions {
 }
 
 interface CollectContext {
-  readonly archive: Archive
-  readonly scrubber: Scrubber
+  readonly archive: SupportArchive
+  readonly scrubber: SecretScrubber
   readonly errors: string[]
   readonly namespace: string
   readonly sinceSeconds: number | undefined
@@ -54,7 +54,7 @@ interface CollectContext {
  * Runs `troupe collect` and returns the exit code. Missing parts do not fail the command.
  * @throws {UserError} if a flag is invalid, or the archive cannot be written.
  */
-export async function collectCommand(options: CollectOptions): Promise<number> {
+export async function runCollectCommand(options: CollectOptions): Promise<number> {
   const sinceSeconds = secondsOf(options.since)
   const logLimitBytes = mebibytes("--max-log-size", options.maxLogSize)
   const limitBytes = mebibytes("--max-size", options.maxSize)
@@ -66,10 +66,10 @@ export async function collectCommand(options: CollectOptions): Promise<number> {
   const toStdout = options.out === "-"
   const file = options.out ?? `${directory}.tar.gz`
   const output = toStdout ? process.stdout : await opened(file)
-  const archive = startArchive(output, directory, now.getTime(), limitBytes)
+  const archive = startSupportArchive(output, directory, now.getTime(), limitBytes)
   const { troupeNamespace: namespace } = options
   const errors = cluster.ok ? [] : [`the cluster: ${cluster.error}`]
-  const collecting = { archive, scrubber: new Scrubber(), errors, namespace, sinceSeconds, logLimitBytes }
+  const collecting = { archive, scrubber: new SecretScrubber(), errors, namespace, sinceSeconds, logLimitBytes }
   try {
     await collectAll(collecting, options, lab, cluster.ok ? cluster.value : undefined, now)
     await archive.finish()
@@ -131,9 +131,9 @@ async function collectAll(
   if (options.local) await addLocal(collecting)
   const { archive, errors } = collecting
   for (const name of archive.counts().leftOut) errors.push(`${name}: left out, the archive has reached --max-size`)
-  const { skipped: passedOver } = collecting.scrubber
-  if (passedOver > 0)
-    errors.push(`${passedOver} possible secrets were redacted in place, but not searched for in other files`)
+  const { skipped } = collecting.scrubber
+  if (skipped > 0)
+    errors.push(`${skipped} possible secrets were redacted in place, but not searched for in other files`)
   if (errors.length > 0) await archive.addLast("errors.txt", collecting.scrubber.clean(`${errors.join("\n")}\n`))
 }
 
@@ -204,12 +204,12 @@ async function addObjects(collecting: CollectContext, file: string, items: reado
 
 async function addExplanations(collecting: CollectContext, all: readonly JsonObject[]): Promise<void> {
   const { namespace: installNamespace } = collecting
-  const made = explainAllServices(all, {
+  const result = explainAllServices(all, {
     installNamespace,
     loadBalancerClass: findLoadBalancerClass(all, installNamespace),
   })
-  for (const { name, content } of made.files) await add(collecting, `explain/${name}`, content)
-  collecting.errors.push(...made.failures)
+  for (const { name, content } of result.files) await add(collecting, `explain/${name}`, content)
+  collecting.errors.push(...result.failures)
 }
 
 async function addLogs(collecting: CollectContext, cluster: Cluster, pod: DaemonPod): Promise<void> {

@@ -23,7 +23,7 @@ compdef _troupe troupe`,
  * Runs `troupe completion` and returns the exit code.
  * @throws {UsageError} if the shell is unknown.
  */
-export function completionCommand(shell: string): number {
+export function runCompletionCommand(shell: string): number {
   const script = Object.hasOwn(scripts, shell) ? scripts[shell] : undefined
   if (script === undefined)
     throw new UsageError(`Unknown shell "${shell}". Available: ${Object.keys(scripts).join(", ")}.`)

@@ -30,7 +30,7 @@ export interface ConfigCheckOptions extends ClusterOptions {
  * Runs `troupe config check` and returns the exit code.
  * @throws {UserError} if the input cannot be read or contains nothing to check.
  */
-export async function configCheckCommand(options: ConfigCheckOptions): Promise<number> {
+export async function runConfigCheckCommand(options: ConfigCheckOptions): Promise<number> {
   const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
   const parsed = await loadManifests(filename, recursive)
   const { unrendered, namespace: ofFiles = defaultTroupeNamespace } = parsed

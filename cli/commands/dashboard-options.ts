@@ -25,5 +25,5 @@ create serviceaccounts/token. The page names
 missing rights.
 
 Exit code: 0 stopped with Ctrl-C; 1 the cluster is unreachable, or the port is in use.`)
-    .action(async (options) => exit(await (await import("./dashboard.ts")).dashboardCommand(options)))
+    .action(async (options) => exit(await (await import("./dashboard.ts")).runDashboardCommand(options)))
 }

@@ -14,7 +14,7 @@ export interface DashboardOptions extends ClusterOptions {
  * Serves the page until Ctrl-C, and returns the exit code.
  * @throws {UserError} if the port is invalid or in use, or the cluster is unreachable.
  */
-export async function dashboardCommand(options: DashboardOptions): Promise<number> {
+export async function runDashboardCommand(options: DashboardOptions): Promise<number> {
   const port = Number(options.port)
   if (!Number.isInteger(port) || port < 0 || port > 65_535)
     throw new UserError(`--port ${options.port}: expected a port from 0 to 65535`)

@@ -30,6 +30,6 @@ Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be complet
     .action(async (words: string[], options) => {
       const { name, ...selection } = await (await import("./diagnose-target.ts")).resolveDiagnoseTarget(words, options)
       const verbose = options.verbose === true || options.output === "wide"
-      exit(await (await import("./diagnose.ts")).diagnoseCommand(name, { ...options, ...selection, verbose }))
+      exit(await (await import("./diagnose.ts")).runDiagnoseCommand(name, { ...options, ...selection, verbose }))
     })
 }

@@ -16,7 +16,7 @@ export interface DiagnoseOptions extends DiagnoseRequest, Partial<WaitOptions> {
  * Runs `troupe diagnose` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read, or the Service does not exist.
  */
-export async function diagnoseCommand(name: string | undefined, options: DiagnoseOptions): Promise<number> {
+export async function runDiagnoseCommand(name: string | undefined, options: DiagnoseOptions): Promise<number> {
   const { output, verbose = false, timeout } = options
   const signal =
     timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(parseTimeoutMs({ timeout })))

@@ -29,12 +29,12 @@ Layer 2: the standby node announces each address before this node stops. This ta
 
 ${codes}`)
     .action(async (words: string[], options) =>
-      exit(await (await import("./drain.ts")).drainCommand(nodeIn(words), options)),
+      exit(await (await import("./drain.ts")).runDrainCommand(nodeIn(words), options)),
     )
   common(program.command("undrain [node...]"))
     .description("Let a drained node announce again")
     .notes(codes)
     .action(async (words: string[], options) =>
-      exit(await (await import("./drain.ts")).drainCommand(nodeIn(words), { ...options, undo: true })),
+      exit(await (await import("./drain.ts")).runDrainCommand(nodeIn(words), { ...options, undo: true })),
     )
 }

@@ -25,7 +25,7 @@ const pollMs = 100
  * Runs `troupe drain` or `troupe undrain`, and returns the exit code.
  * @throws {UserError} if the node is ambiguous, its speaker does not respond, or the drain is refused.
  */
-export async function drainCommand(named: string | undefined, options: DrainOptions): Promise<number> {
+export async function runDrainCommand(named: string | undefined, options: DrainOptions): Promise<number> {
   const timeoutMs = parseTimeoutMs(options)
   if (named !== undefined && options.node !== undefined && named !== options.node)
     throw new UserError(`${named} and --node ${options.node}: name only one node`)

@@ -15,7 +15,7 @@ export interface ExplainNodeOptions extends DaemonOptions {
  * Runs `troupe explain node` and returns the exit code.
  * @throws {UserError} if no controller responds, or the node does not exist.
  */
-export async function explainNodeCommand(name: string, options: ExplainNodeOptions): Promise<number> {
+export async function runExplainNodeCommand(name: string, options: ExplainNodeOptions): Promise<number> {
   const status = await withDaemons(options, async ({ daemons }) => {
     const controllers = daemons.filter(({ component }) => component === "controller")
     if (controllers.length === 0) throw new UserError("No controller is running.")

@@ -37,7 +37,10 @@ interface SpeakerReport {
  * Runs `troupe explain` for the selected Services, and returns the exit code.
  * @throws {UserError} if the cluster cannot be read, or no Service matches.
  */
-export async function explainServiceCommand(name: string | undefined, options: ExplainCommandOptions): Promise<number> {
+export async function runExplainServiceCommand(
+  name: string | undefined,
+  options: ExplainCommandOptions,
+): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
   const present = await readCurrentObjects(options, installNamespace, listStatusCollections(installNamespace))
   const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)

@@ -16,5 +16,5 @@ export function addFrrMetricsCommand(program: TroupeCommand, exit: (code: number
     .notes(`The API server authorizes requests for /metrics. /livez needs no authorization and reports whether all FRR daemons respond.
 
 The speaker exports the same metrics on its own port. Scrape only one of the two.`)
-    .action(async (options) => exit(await (await import("./frr-metrics.ts")).frrMetricsCommand(options)))
+    .action(async (options) => exit(await (await import("./frr-metrics.ts")).runFrrMetricsCommand(options)))
 }

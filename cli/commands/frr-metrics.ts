@@ -3,7 +3,7 @@ import { loadCluster } from "../../kubernetes/client/load.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { scrape } from "../../daemon/metrics/metrics.ts"
-import { createMetricsHandler, openMetrics } from "../../daemon/http/metrics-port.ts"
+import { createMetricsHandler, openMetricsPort } from "../../daemon/http/metrics-port.ts"
 import { HttpPorts } from "../../daemon/http/ports.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { parseTlsSettings } from "../../daemon/flags/tls.ts"
@@ -26,7 +26,7 @@ interface FrrMetricsOptions {
  * Serves FRR's metrics until SIGTERM or SIGINT, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<number> {
+export async function runFrrMetricsCommand(options: FrrMetricsOptions): Promise<number> {
   const port = Number(options.metricsPort)
   if (!(Number.isInteger(port) && port >= 0 && port < 65_536))
     throw new UserError(`--metrics-port ${options.metricsPort}: expected a port from 0 to 65535`)
@@ -38,7 +38,7 @@ export async function frrMetricsCommand(options: FrrMetricsOptions): Promise<num
   const query: FrrQuery = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
   const ports = new HttpPorts(log)
   const open = () =>
-    openMetrics({
+    openMetricsPort({
       host: options.metricsBindAddress,
       port,
       certDirectory: options.metricsCertDir,

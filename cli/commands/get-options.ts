@@ -24,6 +24,6 @@ that your rights do not allow is <unknown>, and a warning names the missing righ
 
 Exit code: 0 the list was printed; 1 it could not be read, or the name was not found.`)
     .action(async (type: string, name: string | undefined, options) =>
-      exit(await (await import("./get.ts")).getCommand(name === undefined ? [type] : [type, name], options)),
+      exit(await (await import("./get.ts")).runGetCommand(name === undefined ? [type] : [type, name], options)),
     )
 }

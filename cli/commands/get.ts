@@ -38,7 +38,7 @@ const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
  * Runs `troupe get` and returns the exit code.
  * @throws {UserError} if the type is unknown, the list fails, or the name is not found.
  */
-export function getCommand(words: readonly string[], options: GetOptions): Promise<number> {
+export function runGetCommand(words: readonly string[], options: GetOptions): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
   const { type: named, name } = parseCommandTarget(words, types)
   const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)

@@ -20,7 +20,7 @@ ${daemonSelectionHelp}
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (words: string[], options) =>
       exit(
-        await (await import("./history.ts")).historyCommand(
+        await (await import("./history.ts")).runHistoryCommand(
           parseCommandTarget(words, ["service", "node", "peer"]),
           options,
         ),
@@ -37,6 +37,6 @@ FILES come from --history-dir, or are the history.json files of troupe collect. 
 
 Exit code: 0 all decisions match; 2 some differ; 1 a daemon did not respond, or no decision was recorded.`)
     .action(async (files: readonly string[], _: unknown, command: TroupeCommand) =>
-      exit(await (await import("./history-replay.ts")).historyReplayCommand(files, command.optsWithGlobals())),
+      exit(await (await import("./history-replay.ts")).runHistoryReplayCommand(files, command.optsWithGlobals())),
     )
 }

@@ -19,7 +19,7 @@ interface ReplayOptions extends DaemonOptions {
  * Runs `troupe history replay` and returns the exit code.
  * @throws {UserError} if a recording cannot be read.
  */
-export async function historyReplayCommand(files: readonly string[], options: ReplayOptions): Promise<number> {
+export async function runHistoryReplayCommand(files: readonly string[], options: ReplayOptions): Promise<number> {
   const { recordings, silent } =
     files.length > 0 ? { recordings: files.map(readRecording), silent: [] } : await fetchRecordings(options)
   const replays = recordings.map((recording) => ({ by: recording.name, ...replayed(recording) }))

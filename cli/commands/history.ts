@@ -3,7 +3,7 @@ import { reconstructState } from "../../actors/history/historical-state.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { withAddresses, fetchHistories, type Histories, filterByService } from "../../admin/history.ts"
+import { expandSubjectToAddresses, fetchHistories, type Histories, filterByService } from "../../admin/history.ts"
 import { printNewEntries } from "../history/follow.ts"
 import { describeHistoricalState, formatEntries } from "../history/text.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
@@ -27,7 +27,7 @@ export interface HistoryOptions extends DaemonOptions, ServiceScope {
  * Runs `troupe history` and returns the exit code.
  * @throws {UserError} if a flag is invalid, or no daemon is found.
  */
-export async function historyCommand(target: CommandTarget, options: HistoryOptions): Promise<number> {
+export async function runHistoryCommand(target: CommandTarget, options: HistoryOptions): Promise<number> {
   if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
   const fromMs = parseSinceMs(options.since, Date.now())
@@ -78,7 +78,7 @@ async function queryHistories(
 ): Promise<QueryResult> {
   const first = await fetchHistories(daemons, { subjects, ...since })
   const entries = mergeHistories(first.responses)
-  const more = [...new Set(subjects.flatMap((name) => withAddresses(name, entries)))]
+  const more = [...new Set(subjects.flatMap((name) => expandSubjectToAddresses(name, entries)))]
   if (more.length === subjects.length) return { ...first, entries, subjects }
   const second = await fetchHistories(daemons, { subjects: more, ...since })
   const all = mergeHistories(second.responses)

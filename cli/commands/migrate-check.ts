@@ -31,7 +31,7 @@ export interface MigrateCheckOptions extends ClusterOptions {
  * Runs `troupe migrate check` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
-export function migrateCheckCommand(options: MigrateCheckOptions): Promise<number> {
+export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const objects: JsonObject[] = []
     const read = async (collections: readonly Collection[]) => {

@@ -16,7 +16,7 @@ export interface MigrateOptions {
  * Runs `troupe migrate configmap` and returns the exit code.
  * @throws {UserError} if the input cannot be read or converted.
  */
-export async function migrateConfigMapCommand(options: MigrateOptions): Promise<number> {
+export async function runMigrateConfigMapCommand(options: MigrateOptions): Promise<number> {
   const [source] = await readManifestSources([options.filename], false)
   const migrated = migrateConfigMap(source?.text ?? "", options.onlyData ?? false)
   if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)

@@ -34,7 +34,7 @@ export interface PlanCommandOptions extends StateOptions {
  * Runs `troupe plan` and returns the exit code.
  * @throws {UserError} if the files are unreadable, empty or not rendered, or the cluster cannot be read.
  */
-export async function planCommand(options: PlanCommandOptions): Promise<number> {
+export async function runPlanCommand(options: PlanCommandOptions): Promise<number> {
   const { output } = options
   const files = await loadManifests(options.filename, options.recursive ?? false)
   const { manifests, namespace: ofFiles = defaultTroupeNamespace } = files
@@ -50,15 +50,15 @@ export async function planCommand(options: PlanCommandOptions): Promise<number> 
     ? fromState(state, installNamespace)
     : await readCurrentObjects(options, installNamespace)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
-  const made = planChanges(
+  const result = planChanges(
     objects,
     manifests.map((one) => withNamespace(one, options.namespace ?? namespace)),
     { installNamespace, loadBalancerClass },
   )
-  const whole = { ...made, notes: [...warnings, ...made.notes] }
+  const whole = { ...result, notes: [...warnings, ...result.notes] }
   if (isStructuredOutput(output)) printStructured(output, whole)
   else print(describePlan(whole))
-  const unwanted = !made.valid || (options.exitCode === true && made.services.length > 0)
+  const unwanted = !result.valid || (options.exitCode === true && result.services.length > 0)
   return unwanted ? exitCode.failed : exitCode.ok
 }
 

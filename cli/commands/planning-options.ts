@@ -41,7 +41,7 @@ Modes: native (Troupe's BGP), frr and frr-k8s (MetalLB's rules for FRR), metallb
 for a cluster that runs both).
 
 Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable or has nothing to check.`)
-    .action(async (options) => exit(await (await import("./config-check.ts")).configCheckCommand(options)))
+    .action(async (options) => exit(await (await import("./config-check.ts")).runConfigCheckCommand(options)))
 
   addClusterOptions(program.command("plan"))
     .description("Show how applying manifests would change each Service")
@@ -60,7 +60,7 @@ once would give another result.
 
 Exit code: 0 the plan is complete; 2 the configuration is invalid or, with --exit-code, a Service would change; 1 the input
 could not be read.`)
-    .action(async (options) => exit(await (await import("./plan.ts")).planCommand(options)))
+    .action(async (options) => exit(await (await import("./plan.ts")).runPlanCommand(options)))
 
   addServiceOptions(addInstallationOptions(program.command("explain [target...]")))
     .description("Explain a Service's address and nodes, or a node's liveness")
@@ -81,13 +81,13 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
       const { type, name } = parseCommandTarget(words, options.state === undefined ? ["service", "node"] : ["service"])
       if (type === "node" && name !== undefined)
         return exit(
-          await (await import("./explain-node.ts")).explainNodeCommand(name, {
+          await (await import("./explain-node.ts")).runExplainNodeCommand(name, {
             ...options,
             socket: options.socket?.[0],
           }),
         )
       if (type === "node" || (name ?? options.selector) === undefined) throw new UsageError("Name a Service or a node.")
-      exit(await (await import("./explain.ts")).explainServiceCommand(name, options))
+      exit(await (await import("./explain.ts")).runExplainServiceCommand(name, options))
     })
 
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
@@ -100,7 +100,7 @@ what stays the same, differs, is ignored, is lost, or could not be compared. Cha
 because Helm keeps the values in a Secret.
 
 Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the cluster could not be read.`)
-    .action(async (options) => exit(await (await import("./migrate-check.ts")).migrateCheckCommand(options)))
+    .action(async (options) => exit(await (await import("./migrate-check.ts")).runMigrateCheckCommand(options)))
   migrate
     .command("configmap")
     .description("Convert the ConfigMap of MetalLB before 0.13 to resources")
@@ -111,5 +111,5 @@ Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the 
 Reports renamed objects and ignored keys on standard error.
 
 Exit code: 0 the result is valid; 1 the conversion failed, and nothing was written.`)
-    .action(async (options) => exit(await (await import("./migrate.ts")).migrateConfigMapCommand(options)))
+    .action(async (options) => exit(await (await import("./migrate.ts")).runMigrateConfigMapCommand(options)))
 }

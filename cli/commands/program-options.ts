@@ -10,7 +10,7 @@ export function addProgramCommands(program: TroupeCommand, exit: (code: number) 
     .notes(`${daemonSelectionHelp}
 
 Exit code: 0 the versions match; 2 they differ; 1 a daemon did not respond.`)
-    .action(async (options) => exit(await (await import("./version.ts")).versionCommand(options)))
+    .action(async (options) => exit(await (await import("./version.ts")).runVersionCommand(options)))
   program
     .command("completion <shell>")
     .description("Print the completion script for bash, zsh or fish")
@@ -22,5 +22,5 @@ current shell, or install it:
   troupe completion bash > /etc/bash_completion.d/troupe
   troupe completion zsh > "\${fpath[1]}/_troupe"
   troupe completion fish > ~/.config/fish/completions/troupe.fish`)
-    .action(async (shell: string) => exit((await import("./completion.ts")).completionCommand(shell)))
+    .action(async (shell: string) => exit((await import("./completion.ts")).runCompletionCommand(shell)))
 }

@@ -20,12 +20,12 @@ export function addStatusCommands(program: TroupeCommand, exit: (code: number) =
     .description("Show the health of the installation")
     .notes(`${daemonSelectionHelp}
 ${codes}`)
-    .action(async (options) => exit(await (await import("./status.ts")).statusCommand(options)))
+    .action(async (options) => exit(await (await import("./status.ts")).runStatusCommand(options)))
   common(status.command("layer2").description("Show the announcing and standby nodes of each address"))
     .notes(`${daemonSelectionHelp}
 ${codes}`)
     .action(async (_: unknown, command: TroupeCommand) =>
-      exit(await (await import("./status.ts")).statusLayer2Command(command.optsWithGlobals())),
+      exit(await (await import("./status.ts")).runStatusLayer2Command(command.optsWithGlobals())),
     )
   common(status.command("bgp [peer]").description("Show all BGP sessions, or the details for one BGPPeer"))
     .option("--routes", "Compare the desired and the advertised routes of the peer")
@@ -38,6 +38,6 @@ ${codes}`)
     .notes(`${daemonSelectionHelp}
 ${codes}`)
     .action(async (peer: string | undefined, _: unknown, command: TroupeCommand) =>
-      exit(await (await import("./status.ts")).statusBgpCommand(peer, command.optsWithGlobals())),
+      exit(await (await import("./status.ts")).runStatusBgpCommand(peer, command.optsWithGlobals())),
     )
 }

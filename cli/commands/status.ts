@@ -97,7 +97,7 @@ async function waitUntilHealthy(
  * Runs `troupe status` and returns the exit code.
  * @throws {UserError} if no speaker responds.
  */
-export async function statusCommand(options: StatusOptions): Promise<number> {
+export async function runStatusCommand(options: StatusOptions): Promise<number> {
   const read = (await isWholeCluster(options)) ? clusterReport : speakerReport
   await waitUntilHealthy(options, read)
   const { statuses, checks, scope } = await read(options)
@@ -138,7 +138,7 @@ async function showSpeakers(
  * Runs `troupe status layer2` and returns the exit code.
  * @throws {UserError} if no speaker responds.
  */
-export const statusLayer2Command = (options: StatusOptions): Promise<number> =>
+export const runStatusLayer2Command = (options: StatusOptions): Promise<number> =>
   showSpeakers(
     options,
     (responses) => {
@@ -172,7 +172,7 @@ export interface StatusBgpOptions extends StatusOptions {
  * Runs `troupe status bgp` and returns the exit code.
  * @throws {UserError} if no speaker responds, or none has a session with `peer`.
  */
-export async function statusBgpCommand(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
+export async function runStatusBgpCommand(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
   if (options.objects === true) return statusBgpByObjects(peer, options)
   if (options.routes === true && peer === undefined)
     throw new UserError("--routes needs a peer. Run: troupe status bgp PEER --routes")

@@ -16,5 +16,5 @@ export function addTopCommand(program: TroupeCommand, exit: (code: number) => vo
 Shows the Services of all namespaces unless you use -n or -l. Press / to filter, p for problems only, ? for help, q to quit.
 
 Needs the same rights as troupe dashboard.`)
-    .action(async (options) => exit(await (await import("./top.ts")).topCommand(options)))
+    .action(async (options) => exit(await (await import("./top.ts")).runTopCommand(options)))
 }

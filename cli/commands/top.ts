@@ -6,7 +6,7 @@ import { exitCode } from "../../common/exit-code.ts"
  * Runs `troupe top` and returns the exit code.
  * @throws {UserError} if there is no terminal.
  */
-export async function topCommand(options: TopOptions): Promise<number> {
+export async function runTopCommand(options: TopOptions): Promise<number> {
   if (!process.stdin.isTTY || !process.stdout.isTTY)
     throw new UserError("This command needs a terminal. In scripts, use `troupe get` or `troupe status`.")
   const stopped = new AbortController()

@@ -23,7 +23,7 @@ interface Running {
 }
 
 /** Runs `troupe version` and returns the exit code. */
-export async function versionCommand(options: VersionOptions): Promise<number> {
+export async function runVersionCommand(options: VersionOptions): Promise<number> {
   const errors: string[] = []
   const daemons = options.client !== true && (await hasTarget(options)) ? await running(options, errors) : []
   if (isStructuredOutput(options.output))

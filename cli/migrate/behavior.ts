@@ -21,7 +21,7 @@ export interface BehaviorInput {
 
 /** A rule of the installed MetalLB that Troupe does not have. The versions are from MetalLB's release notes. */
 interface BehaviorChange {
-  readonly applies: boolean
+  readonly isApplicable: boolean
   readonly impact: MigrationImpact
   readonly kind: string
   /** The objects that the change affects. */
@@ -42,7 +42,7 @@ export function* checkBehavior(input: BehaviorInput): Iterable<MigrationFinding>
   const settingsAfter = speaker.after ?? speaker.before
   const before = announcements(input, speaker.before, ignoredLabel)
   const after = announcements(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
-  for (const { applies, impact, kind, names, text } of behaviorChanges(
+  for (const { isApplicable: applies, impact, kind, names, text } of behaviorChanges(
     input,
     before,
     ignoredLabel && !ignoresExcludeLabel(settingsAfter),
@@ -92,42 +92,42 @@ function behaviorChanges(
   const usedFrr = installed.bgp !== "native"
   return [
     {
-      applies: startsExcluding,
+      isApplicable: startsExcluding,
       impact: "first",
       kind: "Node",
       names: namesOf(nodes, ({ labels }) => excludeLabel in labels),
       text: `Your MetalLB ignores the label ${excludeLabel}, and Troupe would not. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
     },
     {
-      applies: isOlderThan(installed, "0.13.10"),
+      isApplicable: isOlderThan(installed, "0.13.10"),
       impact: "first",
       kind: "Node",
       names: namesOf(nodes, ({ networkUnavailable }) => networkUnavailable),
       text: "A node with the condition NetworkUnavailable stops announcing. MetalLB changed this in 0.13.10.",
     },
     {
-      applies: isOlderThan(installed, "0.13.10"),
+      isApplicable: isOlderThan(installed, "0.13.10"),
       impact: "different",
       kind: "L2Advertisement",
       names: objectNames("L2Advertisement", () => true),
       text: "The virtual interfaces in the ConfigMap metallb-excludel2 stop announcing. MetalLB changed this in 0.13.10.",
     },
     {
-      applies: isOlderThan(installed, "0.14.0"),
+      isApplicable: isOlderThan(installed, "0.14.0"),
       impact: "first",
       kind: "AddressPool",
       names: objectNames("AddressPool", () => true),
       text: "This kind is not read. MetalLB removed it in 0.14. Replace it with an IPAddressPool and an advertisement.",
     },
     {
-      applies: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
+      isApplicable: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "Node",
       names: objectNames("Node", ({ unschedulable }) => unschedulable === true),
       text: "A cordoned node announces again. MetalLB changed this in 0.15. Use troupe drain to take a node out.",
     },
     {
-      applies: usedFrr && isOlderThan(installed, "0.15.0"),
+      isApplicable: usedFrr && isOlderThan(installed, "0.15.0"),
       impact: "lost",
       kind: "BGPPeer",
       names: namesOf(
@@ -137,28 +137,28 @@ function behaviorChanges(
       text: "A session carries only routes of the peer address's IP family. MetalLB changed this in 0.15. To keep the other routes, set dualStackAddressFamily: true as soon as the new CRDs are installed.",
     },
     {
-      applies: isOlderThan(installed, "0.15.0"),
+      isApplicable: isOlderThan(installed, "0.15.0"),
       impact: "different",
       kind: "IPAddressPool",
       names: namesOf(pools, ({ spec }) => Object.keys(spec.serviceAllocation ?? {}).join() === "priority"),
       text: "A serviceAllocation without selectors matches every Service. MetalLB changed this in 0.15.",
     },
     {
-      applies: pools.length > 1,
+      isApplicable: pools.length > 1,
       impact: "different",
       kind: "IPAddressPool",
       names: namesOf(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
       text: "Released addresses are retained. If only those are left here, a new Service gets an address of the next pool (docs/backup.md).",
     },
     {
-      applies: !usedFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),
+      isApplicable: !usedFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),
       impact: "different",
       kind: "BGPPeer",
       names: namesOf(peers, ({ spec }) => spec.myASN === spec.peerASN),
       text: "Routes without localPref get LOCAL_PREF 100 instead of 0, as in FRR mode. The router prefers upgraded nodes during the rollout.",
     },
     {
-      applies: usedFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),
+      isApplicable: usedFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "BGPPeer",
       names: namesOf(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),

@@ -203,9 +203,13 @@ function* ofServices(
       `Service ${service}`,
       `Its address changes from ${addresses.before.join(", ") || "none"} to ${addresses.after.join(", ") || "none"}. ${addresses.reasons.join("; ")}`,
     )
-  const staying = unchanged + services.length - moving.length
-  if (staying > 0)
-    yield createFinding("same", "Services", `With this configuration they keep their addresses (${staying} compared).`)
+  const unchangedCount = unchanged + services.length - moving.length
+  if (unchangedCount > 0)
+    yield createFinding(
+      "same",
+      "Services",
+      `With this configuration they keep their addresses (${unchangedCount} compared).`,
+    )
 }
 
 function nextStep(

@@ -6,7 +6,7 @@ import { checkObject } from "../../admin/manifests/check-object.ts"
 import { buildClusterFacts } from "../../admin/manifests/facts.ts"
 import { getObjectId, formatObjectId, toObjectKey, createObjectSet } from "../../admin/manifests/objects.ts"
 import { NameSanitizer } from "./names.ts"
-import { ConversionError, LegacySection } from "./read.ts"
+import { ConversionError, LegacyConfigSection } from "./read.ts"
 import { convertToResources } from "./resources.ts"
 
 export interface ConfigMapConversion {
@@ -27,7 +27,7 @@ export function migrateConfigMap(text: string, onlyData: boolean): Result<Config
     const { config, namespace } = onlyData ? { config: text, namespace: "" } : configOf(text)
     const installNamespace = namespace || "metallb-system"
     const names = new NameSanitizer()
-    const section = new LegacySection(valueOf(config, "the configuration", "failsafe"), "")
+    const section = new LegacyConfigSection(valueOf(config, "the configuration", "failsafe"), "")
     const resources = convertToResources(section, installNamespace, names)
     const unknown = section.unread()
     if (resources.length === 0) {

@@ -42,12 +42,12 @@ export function* checkDeletions(release: HelmRelease, liveObjects: readonly Json
       .join(", ")
 
   if (subchartPath.length > 0) {
-    const endangered = deletable(parentObjects)
+    const atRisk = deletable(parentObjects)
     yield createFinding(
       "first",
       `Helm release ${name}`,
       `MetalLB is a subchart of the chart ${chart}. Change that dependency. Do not upgrade the release to Troupe's chart itself, ` +
-        `because Helm would drop the values under "${subchartPath.join(".")}"${endangered && ` and delete ${endangered}`}.`,
+        `because Helm would drop the values under "${subchartPath.join(".")}"${atRisk && ` and delete ${atRisk}`}.`,
     )
   }
   const { added = [], upstream = [] } = Object.groupBy(

@@ -1,4 +1,4 @@
-import { ConversionError, type LegacySection } from "./read.ts"
+import { ConversionError, type LegacyConfigSection } from "./read.ts"
 
 type Named = "IpAddressPool" | "BFDProfile"
 
@@ -19,7 +19,7 @@ export class NameSanitizer {
     return result
   }
 
-  of(kind: Named, section: LegacySection): string {
+  of(kind: Named, section: LegacyConfigSection): string {
     return this.fixed(kind, section.text("name"))
   }
 }

@@ -7,10 +7,10 @@ export class ConversionError extends Error {}
  * A mapping of the old format. Scalars stay strings, so a password `0123` is preserved. Keys are case-insensitive, and
  * unknown keys are ignored, as in MetalLB. Accessors throw `ConversionError` for a wrong type.
  */
-export class LegacySection {
+export class LegacyConfigSection {
   readonly #values: ReadonlyMap<string, unknown>
   readonly #readKeys = new Set<string>()
-  readonly #inside: LegacySection[] = []
+  readonly #inside: LegacyConfigSection[] = []
   readonly path: string
 
   constructor(value: unknown, path: string) {
@@ -57,8 +57,8 @@ export class LegacySection {
     })
   }
 
-  sections(key: string): readonly LegacySection[] {
-    const sections = this.#list(key).map((item, index) => new LegacySection(item, `${this.#at(key)}[${index}]`))
+  sections(key: string): readonly LegacyConfigSection[] {
+    const sections = this.#list(key).map((item, index) => new LegacyConfigSection(item, `${this.#at(key)}[${index}]`))
     this.#inside.push(...sections)
     return sections
   }

@@ -1,15 +1,15 @@
 import { formatDuration, parseDurationMs } from "../../common/duration.ts"
-import { quote } from "../../config/go-text.ts"
+import { quoteGoString } from "../../config/go-text.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import type { NameSanitizer } from "./names.ts"
-import { ConversionError, type LegacySection } from "./read.ts"
+import { ConversionError, type LegacyConfigSection } from "./read.ts"
 
 /**
  * Converts the old configuration to resources, in the order of MetalLB's converter.
  * @throws {ConversionError} for an invalid value.
  */
 export function convertToResources(
-  config: LegacySection,
+  config: LegacyConfigSection,
   namespace: string,
   names: NameSanitizer,
 ): readonly JsonObject[] {
@@ -55,7 +55,7 @@ const orAbsent = (text: string): string | undefined => (text === "" ? undefined 
 const unlessZero = (number: number | undefined): number | undefined => number || undefined
 const unlessEmpty = <T>(list: readonly T[]): readonly T[] | undefined => (list.length === 0 ? undefined : list)
 
-function peerSpec(peer: LegacySection, names: NameSanitizer): JsonObject {
+function peerSpec(peer: LegacyConfigSection, names: NameSanitizer): JsonObject {
   const profile = peer.text("bfd-profile")
   return {
     myASN: peer.number("my-asn") ?? 0,
@@ -78,7 +78,8 @@ function peerSpec(peer: LegacySection, names: NameSanitizer): JsonObject {
 function holdTime(text: string): string {
   if (text === "") return "1m30s"
   const seconds = wholeSeconds("hold", text)
-  if (seconds !== 0 && seconds < 3) throw new ConversionError(`invalid hold time ${quote(text)}: must be 0 or >=3s`)
+  if (seconds !== 0 && seconds < 3)
+    throw new ConversionError(`invalid hold time ${quoteGoString(text)}: must be 0 or >=3s`)
   return formatDuration(seconds * 1000)
 }
 
@@ -88,13 +89,13 @@ const keepaliveTime = (text: string): string | undefined =>
 function wholeSeconds(subject: string, text: string): number {
   const ms = parseDurationMs(text)
   if (ms === undefined) {
-    const inner = `time: invalid duration ${quote(text)}`
-    throw new ConversionError(`invalid ${subject} time ${quote(text)}: ${inner}`)
+    const inner = `time: invalid duration ${quoteGoString(text)}`
+    throw new ConversionError(`invalid ${subject} time ${quoteGoString(text)}: ${inner}`)
   }
   return Math.trunc(ms / 1000)
 }
 
-function selector(section: LegacySection): JsonObject {
+function selector(section: LegacyConfigSection): JsonObject {
   const labels = section.labels("match-labels")
   const expressions = section.sections("match-expressions").map((expression) => ({
     key: expression.text("key"),
@@ -107,13 +108,13 @@ function selector(section: LegacySection): JsonObject {
   })
 }
 
-const poolSpec = (pool: LegacySection): JsonObject => ({
+const poolSpec = (pool: LegacyConfigSection): JsonObject => ({
   addresses: pool.texts("addresses"),
   autoAssign: pool.flag("auto-assign"),
   avoidBuggyIPs: pool.flag("avoid-buggy-ips") || undefined,
 })
 
-const bgpSpec = (advertisement: LegacySection, pool: string): JsonObject => ({
+const bgpSpec = (advertisement: LegacyConfigSection, pool: string): JsonObject => ({
   aggregationLength: advertisement.number("aggregation-length"),
   aggregationLengthV6: advertisement.number("aggregation-length-v6"),
   localPref: unlessZero(advertisement.number("localpref")),
@@ -121,7 +122,7 @@ const bgpSpec = (advertisement: LegacySection, pool: string): JsonObject => ({
   ipAddressPools: [pool],
 })
 
-const profileSpec = (profile: LegacySection): JsonObject => ({
+const profileSpec = (profile: LegacyConfigSection): JsonObject => ({
   receiveInterval: profile.number("receive-interval"),
   transmitInterval: profile.number("transmit-interval"),
   detectMultiplier: profile.number("detect-multiplier"),

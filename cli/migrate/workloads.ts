@@ -57,13 +57,13 @@ export function readWorkloads(
     // A three-way merge replaces the arguments as a whole, but keeps variables that were added by hand.
     const variablesOf = (object: JsonObject) =>
       readSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
-    const addedByHand = [...variablesOf(live)].filter(([name]) => !variablesOf(applied).has(name))
+    const addedManually = [...variablesOf(live)].filter(([name]) => !variablesOf(applied).has(name))
     const chart = release && {
       releaseName: release.name,
       chartName: release.subchartPath.at(-1) ?? "metallb",
       values: release.values,
     }
-    return { ...workload, after: new Map([...addedByHand, ...predictSettings(component, chart)]) }
+    return { ...workload, after: new Map([...addedManually, ...predictSettings(component, chart)]) }
   })
 }
 

@@ -1,13 +1,13 @@
 import type { Heartbeat, HeartbeatSuspect } from "../../protocols/heartbeat/message.ts"
-import { computeSilenceDeadlineMs, type SilenceEvidence, judgeSilence, computeRetryIntervalMs } from "./judge.ts"
-import { Outbox } from "./outbox.ts"
+import { computeSilenceDeadlineMs, type SilenceEvidence, classifySilence, computeRetryIntervalMs } from "./judge.ts"
+import { HeartbeatOutbox } from "./outbox.ts"
 import { MonitoredPeer, type PeerSuspicion } from "./peer.ts"
 import {
   heartbeatIntervalMs,
   maxTimerLagMs,
   minMissedPings,
   minTimeoutMs,
-  monitorCount,
+  monitorsPerNode,
   pauseToleranceMs,
 } from "./settings.ts"
 import type { SegmentMember, SegmentContext } from "./state.ts"
@@ -49,7 +49,7 @@ export class FailureDetector {
   readonly #context: SegmentContext
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
-  readonly #outbox: Outbox
+  readonly #outbox: HeartbeatOutbox
   /** Peers to ping, oldest first, when the outbox has a frame to spare. */
   readonly #deferred = new Set<MonitoredPeer>()
   /** Peers with an unanswered ping that are not down yet. */
@@ -68,7 +68,7 @@ export class FailureDetector {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.#outbox = new Outbox(context.host)
+    this.#outbox = new HeartbeatOutbox(context.host)
   }
 
   get dueMs(): number {
@@ -115,7 +115,7 @@ export class FailureDetector {
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
     }
-    if (!config.liveness) this.#helloSoon()
+    if (!config.liveness) this.#scheduleHello()
     this.#ring = this.#ring.filter(({ name }) => this.peers.has(name))
     this.#updateSubjects()
   }
@@ -190,7 +190,7 @@ export class FailureDetector {
     // A monitor that has just started learns from this ping that it has to monitor this node.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.queriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
-    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorCount))
+    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorsPerNode))
       if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
@@ -203,7 +203,7 @@ export class FailureDetector {
     this.#nextHelloMs = nowMs + this.#helloIntervalMs
   }
 
-  #helloSoon(): void {
+  #scheduleHello(): void {
     this.#helloIntervalMs = heartbeatIntervalMs
     this.#nextHelloMs = Math.min(this.#nextHelloMs, this.#context.host.nowMs())
   }
@@ -287,7 +287,7 @@ export class FailureDetector {
       // The outage may have been this node's own, or the whole switch's.
       this.#resetSuspicions()
       this.#retestPort(peer)
-      this.#helloSoon()
+      this.#scheduleHello()
     }
     if (!wasResponsive) this.#onChange(peer)
     if (wasIsolated || (ack.downCount !== peer.remoteDownCount && ack.downCount !== 0)) this.#listener.onRejoin()
@@ -309,7 +309,7 @@ export class FailureDetector {
     if (this.#subjects.includes(peer)) this.#ping(monitor)
     // Later candidates get their confirmation from their own subjects, which spares the monitors.
     else if (this.#listener.isNextAfter(peer.name))
-      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorCount)
+      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorsPerNode)
   }
 
   #confirm(by: string, suspects: readonly HeartbeatSuspect[], nowMs: number): void {
@@ -336,7 +336,7 @@ export class FailureDetector {
       port: peer.isPortOpen ? (suspicion.port ?? "no-answer") : "unknown",
       wasSeen: peer.mac !== undefined,
     }
-    const verdict = suspicion.cause === undefined ? judgeSilence(evidence) : undefined
+    const verdict = suspicion.cause === undefined ? classifySilence(evidence) : undefined
     if (verdict !== undefined) {
       suspicion.cause = verdict
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
@@ -419,7 +419,7 @@ export class FailureDetector {
   }
 
   #onChange(peer: MonitoredPeer): void {
-    if (this.#ring.length === 0) this.#helloSoon()
+    if (this.#ring.length === 0) this.#scheduleHello()
     const { self } = this.#context.config
     let [low, high] = [0, this.#ring.length]
     while (low < high) {
@@ -435,8 +435,8 @@ export class FailureDetector {
   }
 
   #updateSubjects(): void {
-    this.#subjects = this.#ring.slice(0, monitorCount)
-    this.#monitors = this.#ring.slice(-monitorCount)
+    this.#subjects = this.#ring.slice(0, monitorsPerNode)
+    this.#monitors = this.#ring.slice(-monitorsPerNode)
     if (this.#ring.length === 0) this.#nextRoundMs = Infinity
     else if (this.#nextRoundMs === Infinity) this.#nextRoundMs = this.#context.host.nowMs()
     this.#publishNodes()

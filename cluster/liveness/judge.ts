@@ -1,5 +1,5 @@
 import type { FailureCause } from "../../protocols/heartbeat/message.ts"
-import { heartbeatIntervalMs, minMissedPings, minTimeoutMs, pauseToleranceMs, discoveryMs } from "./settings.ts"
+import { heartbeatIntervalMs, minMissedPings, minTimeoutMs, pauseToleranceMs, peerDiscoveryMs } from "./settings.ts"
 
 /** This node's own observations of a peer that has stopped answering pings. */
 export interface SilenceEvidence {
@@ -18,15 +18,15 @@ export interface SilenceEvidence {
 export const computeRetryIntervalMs = (timeoutMs: number): number =>
   Math.min(heartbeatIntervalMs, Math.max(minTimeoutMs, timeoutMs / 4))
 
-/** Returns the duration of silence after which `judgeSilence` finds a failure. */
+/** Returns the duration of silence after which `classifySilence` finds a failure. */
 export function computeSilenceDeadlineMs({ timeoutMs, port, wasSeen }: SilenceEvidence): number {
   const retriesMs = 2 * timeoutMs + (minMissedPings - 2) * computeRetryIntervalMs(timeoutMs)
-  if (!wasSeen) return retriesMs + discoveryMs
+  if (!wasSeen) return retriesMs + peerDiscoveryMs
   return port === "no-answer" ? retriesMs : retriesMs + pauseToleranceMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
-export function judgeSilence(evidence: SilenceEvidence): FailureCause | undefined {
+export function classifySilence(evidence: SilenceEvidence): FailureCause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
   if (port === "refused" && missedPings >= minMissedPings - 2) return "process-dead"
   if (missedPings < minMissedPings || silentMs < computeSilenceDeadlineMs(evidence)) return undefined

@@ -1,7 +1,7 @@
-import { countFitting } from "../../protocols/heartbeat/frame.ts"
+import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import { burstFrames, framesPerSecond } from "./settings.ts"
-import type { SegmentHost } from "./state.ts"
+import type { SegmentEnvironment } from "./state.ts"
 
 interface Queued {
   readonly message: Heartbeat
@@ -15,13 +15,13 @@ const maxQueued = 1024
  * Limits a node's heartbeat frames on one segment with a token bucket. Messages that find no token wait for the next
  * one, and then share a frame. A frame for several recipients is a broadcast.
  */
-export class Outbox {
-  readonly #host: Pick<SegmentHost, "nowMs" | "send" | "countDrop">
+export class HeartbeatOutbox {
+  readonly #host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /** The time at which the bucket was empty, or will be. It starts empty, so that restarts add no tokens. */
   #emptyMs: number
 
-  constructor(host: Pick<SegmentHost, "nowMs" | "send" | "countDrop">) {
+  constructor(host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">) {
     this.#host = host
     this.#emptyMs = host.nowMs()
   }
@@ -53,7 +53,7 @@ export class Outbox {
       const waiting = Object.values(this.#queues).flatMap((queue) =>
         Array.from(queue, ([key, queued]) => ({ queue, key, ...queued })),
       )
-      const batch = waiting.slice(0, countFitting(waiting.map(({ message }) => message)))
+      const batch = waiting.slice(0, countHeartbeatsPerFrame(waiting.map(({ message }) => message)))
       for (const { queue, key } of batch) queue.delete(key)
       const [mac, ...others] = new Set(batch.map((each) => each.mac))
       this.#host.send(

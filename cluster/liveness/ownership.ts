@@ -1,8 +1,8 @@
 import {
-  type AddressState,
+  type HeartbeatAddressState,
   type Heartbeat,
   maxHeartbeatAddresses,
-  precedences,
+  claimPrecedences,
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
@@ -148,7 +148,7 @@ export class AddressOwnership {
   }
 
   /** Returns the next addresses to compare with the peer, in rotation. */
-  pingPayload(name: string): readonly AddressState[] {
+  pingPayload(name: string): readonly HeartbeatAddressState[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
     const next = ips.values().take(maxHeartbeatAddresses).toArray()
@@ -157,7 +157,7 @@ export class AddressOwnership {
   }
 
   /** Answers a peer's queries. If the peer has released an address, this node announces it last. */
-  ackPayload({ from, addresses }: Heartbeat): readonly AddressState[] {
+  ackPayload({ from, addresses }: Heartbeat): readonly HeartbeatAddressState[] {
     return addresses.map(({ ip, precedence }) => {
       if (precedence === "released") this.reannounce(ip)
       else if (precedence !== "none" && this.#precedence(ip, from) !== "first" && this.isAnnounced(ip))
@@ -325,13 +325,18 @@ export class AddressOwnership {
   }
 
   /** Both nodes answer, and the one with the lower precedence yields. Returns true if this node has to ask again. */
-  #contest(ip: Ip, entry: Active, { from, mac }: Pick<Heartbeat, "from" | "mac">, theirs: AddressState["precedence"]) {
+  #contest(
+    ip: Ip,
+    entry: Active,
+    { from, mac }: Pick<Heartbeat, "from" | "mac">,
+    peerPrecedence: HeartbeatAddressState["precedence"],
+  ) {
     const { host, config } = this.#context
-    const ours = this.#precedence(ip, from)
-    const lead = precedences.indexOf(ours) - precedences.indexOf(theirs)
-    if (ours === "first" || lead > 0 || (lead === 0 && config.self < from)) return false
+    const ownPrecedence = this.#precedence(ip, from)
+    const lead = claimPrecedences.indexOf(ownPrecedence) - claimPrecedences.indexOf(peerPrecedence)
+    if (ownPrecedence === "first" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
-    if (ours === "disputed") {
+    if (ownPrecedence === "disputed") {
       if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > defendIntervalMs) {
         entry.competitor = { name: from, sinceMs: nowMs }
         host.report({ kind: "contested", ip, by: from, mac, defended: false })
@@ -343,7 +348,7 @@ export class AddressOwnership {
     return true
   }
 
-  #precedence(ip: Ip, peer: string): AddressState["precedence"] {
+  #precedence(ip: Ip, peer: string): HeartbeatAddressState["precedence"] {
     const entry = this.#entries.get(ip)
     const watched = this.table.get(ip)
     if (isActive(entry) && watched !== undefined) return this.#rank(watched, peer)

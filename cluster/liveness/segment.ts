@@ -12,7 +12,7 @@ import {
   type LivenessCounts,
   noLivenessCounts,
   type SegmentContext,
-  type SegmentHost,
+  type SegmentEnvironment,
 } from "./state.ts"
 
 /** The state of heartbeats on one interface, for `troupe status`. */
@@ -35,7 +35,7 @@ export class SegmentLiveness {
   readonly #reachability: ReachabilityChecker
   #members: SegmentConfig["members"] = []
 
-  constructor(host: SegmentHost, options: FailureDetectorOptions) {
+  constructor(host: SegmentEnvironment, options: FailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
     this.#context = { host, config, members: new Map(), counts: { ...noLivenessCounts } }
     this.#detector = new FailureDetector(this.#context, this.#listener(), options)
@@ -112,7 +112,7 @@ export class SegmentLiveness {
     this.#conflicts.onClaim(claim)
   }
 
-  /** Handles the result of `SegmentHost.probePort`. A timeout is not reported. */
+  /** Handles the result of `SegmentEnvironment.probePort`. A timeout is not reported. */
   onPortProbe(name: string, result: "accepts" | "refused"): void {
     this.#detector.onPortProbe(name, result)
   }

@@ -1,5 +1,5 @@
 /** Number of monitors of each node on a segment. */
-export const monitorCount = 3
+export const monitorsPerNode = 3
 /** Time between two pings from a monitor. Three pings and three acks per interval make 48 frames a second. */
 export const heartbeatIntervalMs = 125
 /** Rate and size of the token bucket for heartbeat frames. Their sum is the most that a node sends in any second. */
@@ -12,7 +12,7 @@ export const minMissedPings = 6
 /** Additional wait for a node whose kernel may still run. A pause of 300 ms can end 65 ms late on a busy machine. */
 export const pauseToleranceMs = 310
 /** Additional wait for a node that has never been seen on the segment. */
-export const discoveryMs = 600
+export const peerDiscoveryMs = 600
 /** A timer that fires later than this shows that this node was paused itself. */
 export const maxTimerLagMs = 100
 /** Maximum duration of a hand-over, by this node's new role. A better candidate that has just started needs longer. */

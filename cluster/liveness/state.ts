@@ -48,7 +48,7 @@ export interface AddressClaim {
 }
 
 /** The clock and the effects of a `SegmentLiveness`. No method may call back into the segment before it returns. */
-export interface SegmentHost {
+export interface SegmentEnvironment {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly Heartbeat[], mac: string | undefined): void
@@ -108,7 +108,7 @@ export interface LivenessCounts {
 
 /** The state that the parts of a `SegmentLiveness` share. */
 export interface SegmentContext {
-  readonly host: SegmentHost
+  readonly host: SegmentEnvironment
   readonly counts: { -readonly [Name in keyof LivenessCounts]: LivenessCounts[Name] }
   config: Pick<SegmentConfig, "self" | "mac" | "liveness" | "conflictPolicy">
   members: ReadonlyMap<string, SegmentMember>

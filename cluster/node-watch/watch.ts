@@ -2,7 +2,7 @@
  * The state of dead node detection. Each speaker probes the three nodes that follow its own by name. If one does not
  * answer, it probes up to 32, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
  */
-export interface NodeWatch {
+export interface NodeWatchSchedule {
   /** The other nodes in name order, starting after this node. */
   readonly others: readonly string[]
   /** When each node last answered. Silence counts only after a first answer, because a firewall may drop all probes. */
@@ -63,7 +63,7 @@ const allEveryMs = 60_000
 const heldUpMs = 100
 
 /** The state before any node is known. */
-export const initialNodeWatch: NodeWatch = {
+export const initialNodeWatch: NodeWatchSchedule = {
   others: [],
   answeredMs: new Map(),
   silentSinceMs: new Map(),
@@ -76,11 +76,11 @@ export const initialNodeWatch: NodeWatch = {
  * node that recovers and fails again before its next probe is still reported.
  */
 export function withNodes(
-  watch: NodeWatch,
+  watch: NodeWatchSchedule,
   self: string,
   nodes: readonly string[],
   existing: ReadonlySet<string>,
-): NodeWatch {
+): NodeWatchSchedule {
   const sorted = nodes.filter((name) => name !== self).toSorted()
   const after = sorted.findIndex((name) => name > self)
   const others = after < 0 ? sorted : [...sorted.slice(after), ...sorted.slice(0, after)]
@@ -101,23 +101,23 @@ export function withNodes(
 
 /** Applies the state of layer 2 heartbeats. A node that has just stopped answering starts a thorough round at once. */
 export function applyHeartbeats(
-  before: NodeWatch,
+  before: NodeWatchSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,
-): { readonly watch: NodeWatch; readonly next: ProbeRound } {
+): { readonly watch: NodeWatchSchedule; readonly next: ProbeRound } {
   const watch = { ...before, responsive: new Set(responsive) }
-  const fellSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
-  return { watch, next: fellSilent ? immediateRound(watch) : planProbeRound(watch, nowMs) }
+  const hasBecomeSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
+  return { watch, next: hasBecomeSilent ? immediateRound(watch) : planProbeRound(watch, nowMs) }
 }
 
-const immediateRound = ({ others }: NodeWatch): ProbeRound => ({
+const immediateRound = ({ others }: NodeWatchSchedule): ProbeRound => ({
   nodes: others.slice(0, maxProbed),
   isThorough: true,
   inMs: 0,
 })
 
 /** Returns the nodes to probe next, and the delay. */
-export function planProbeRound(watch: NodeWatch, nowMs: number): ProbeRound {
+export function planProbeRound(watch: NodeWatchSchedule, nowMs: number): ProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = watch
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
@@ -138,9 +138,9 @@ export function planProbeRound(watch: NodeWatch, nowMs: number): ProbeRound {
 
 /** Applies the results of a round. If `silence` is returned, it must be reported now. */
 export function applyProbeResults(
-  before: NodeWatch,
+  before: NodeWatchSchedule,
   { probeRound, answered, requestedAtMs, nowMs }: ProbeRoundResult,
-): { readonly watch: NodeWatch; readonly next: ProbeRound; readonly silence?: NodeSilence } {
+): { readonly watch: NodeWatchSchedule; readonly next: ProbeRound; readonly silence?: NodeSilence } {
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)

@@ -11,7 +11,7 @@ export interface Broadcast {
   /** This node's leave message. The leave completes when it has been sent. */
   readonly isLeave: boolean
   /** True if the message declares another node suspect or dead. */
-  readonly accuses: boolean
+  readonly isAccusation: boolean
 }
 
 const LENGTH_BYTES = 2

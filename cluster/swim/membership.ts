@@ -18,7 +18,14 @@ import {
   swimLimits,
   type SwimNode,
 } from "./state.ts"
-import { endLeave, getOwnAddress, rejectMessage, setTimer, type StepContext, wireStates } from "./step-context.ts"
+import {
+  completeLeave,
+  getOwnAddress,
+  rejectMessage,
+  setTimer,
+  type StepContext,
+  nodeStateCodes,
+} from "./step-context.ts"
 
 /**
  * Applies alive, suspect and dead messages to the member table. A higher incarnation wins. At the same incarnation,
@@ -47,7 +54,7 @@ export function onAlive(
   if (!bootstrap && !isPlausible(context, message, isVerified)) return
   const known = draft.nodes.get(message.node) ?? admit(context, message, addr, port, vsn)
   if (!known) return rejectMessage(context, "table-full", message.node)
-  const moved = !sameBytes(known.addr, addr) || known.port !== port
+  const moved = !hasSameBytes(known.addr, addr) || known.port !== port
   // Only a node that has left may change its address. Otherwise another node is using the same name.
   if (moved && known.state !== "left") {
     context.effects.push({ kind: "member-event", event: "conflict", node: { ...known, addr, port } })
@@ -58,7 +65,9 @@ export function onAlive(
 
   if (isSelf && !bootstrap) {
     const same =
-      message.incarnation === known.incarnation && sameBytes(known.meta, message.meta) && sameBytes(known.vsn, vsn)
+      message.incarnation === known.incarnation &&
+      hasSameBytes(known.meta, message.meta) &&
+      hasSameBytes(known.vsn, vsn)
     if (!same) refute(context, known, message.incarnation)
     return
   }
@@ -67,7 +76,7 @@ export function onAlive(
   const changedMs = known.state === "alive" ? known.changedMs : context.nowMs
   const node = put(context, { name: message.node, addr, port, meta, vsn, incarnation, state: "alive", changedMs })
   if (known.state === "dead" || known.state === "left") announce(context, "join", node)
-  else if (!sameBytes(known.meta, meta)) announce(context, "update", node)
+  else if (!hasSameBytes(known.meta, meta)) announce(context, "update", node)
 }
 
 export function onSuspect(context: StepContext, message: SuspectMessage, isVerified = false): void {
@@ -130,7 +139,7 @@ export function mergeRemoteState(context: StepContext, nodes: readonly PushPullN
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeEndpoint({ addr: addr ?? new Uint8Array(), port }))
-    switch (wireStates[state]) {
+    switch (nodeStateCodes[state]) {
       case "alive":
         onAlive(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
         break
@@ -231,8 +240,8 @@ function put(context: StepContext, update: Omit<SwimNode, "incarnationBudget">):
   const observed =
     before?.state === node.state &&
     before.port === node.port &&
-    sameBytes(before.addr, node.addr) &&
-    sameBytes(before.meta, node.meta)
+    hasSameBytes(before.addr, node.addr) &&
+    hasSameBytes(before.meta, node.meta)
   if (!observed && context.effects.at(-1)?.kind !== "members-changed") context.effects.push({ kind: "members-changed" })
   return node
 }
@@ -246,8 +255,15 @@ function broadcast(context: StepContext, key: string, message: PacketMessage, is
   const at = draft.queue.findIndex((waiting) => waiting.key === key)
   const [replaced] = at < 0 ? [] : draft.queue.splice(at, 1)
   const accuses = message.kind === "suspect" || (message.kind === "dead" && message.from !== message.node)
-  draft.queue.push({ key, bytes: encodeMessage(message), transmits: 0, order: ++draft.queued, isLeave, accuses })
-  if (replaced?.isLeave) endLeave(context, true)
+  draft.queue.push({
+    key,
+    bytes: encodeMessage(message),
+    transmits: 0,
+    order: ++draft.queued,
+    isLeave,
+    isAccusation: accuses,
+  })
+  if (replaced?.isLeave) completeLeave(context, true)
 }
 
 function beginSuspicion(context: StepContext, message: SuspectMessage): void {
@@ -301,13 +317,13 @@ export function reapDeadNodes(context: StepContext): void {
   const { draft, nowMs } = context
   const { gossipToTheDeadMs } = draft.settings
   for (const { name, state, changedMs } of draft.nodes.values()) {
-    const gone = state === "dead" || state === "left"
-    if (gone && name !== draft.name && nowMs - changedMs > gossipToTheDeadMs) draft.nodes.delete(name)
+    const isDeparted = state === "dead" || state === "left"
+    if (isDeparted && name !== draft.name && nowMs - changedMs > gossipToTheDeadMs) draft.nodes.delete(name)
   }
   if (draft.nodes.size === draft.ring.length) return
   draft.ring = draft.ring.filter((name) => draft.nodes.has(name))
   context.effects.push({ kind: "members-changed" })
 }
 
-export const sameBytes = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
+export const hasSameBytes = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
   Buffer.compare(a ?? new Uint8Array(), b ?? new Uint8Array()) === 0

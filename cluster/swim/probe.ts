@@ -67,7 +67,7 @@ function probe(context: StepContext, target: SwimNode): void {
   const seqNo = takeNextSeqNo(context)
   const lastsMs = probeIntervalMs * (draft.score + 1)
   const { name, incarnation } = target
-  const counts = { nacksExpected: 0, nacksReceived: 0, tcpWorked: false }
+  const counts = { nacksExpected: 0, nacksReceived: 0, hasTcpAck: false }
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + lastsMs, ...counts }
   const ping: Ping = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
   if (target.state === "suspect") {
@@ -116,7 +116,7 @@ export function onProbeDeadline(context: StepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
-  const { target, incarnation, deadlineMs, nacksExpected, nacksReceived, tcpWorked } = probe
+  const { target, incarnation, deadlineMs, nacksExpected, nacksReceived, hasTcpAck: tcpWorked } = probe
   if (tcpWorked) {
     context.effects.push({ kind: "late-success", node: target })
     return endProbe(context, -1)
@@ -158,7 +158,7 @@ export function onNack(context: StepContext, { seqNo }: Nack): void {
 
 export function onTcpPingResult(context: StepContext, seqNo: number, worked: boolean): void {
   const { probe } = context.draft
-  if (worked && probe?.seqNo === seqNo) context.draft.probe = { ...probe, tcpWorked: true }
+  if (worked && probe?.seqNo === seqNo) context.draft.probe = { ...probe, hasTcpAck: true }
 }
 
 export function onPing(context: StepContext, ping: Ping, from: GossipEndpoint): void {

@@ -35,7 +35,7 @@ export interface SwimNode {
   readonly changedMs: number
 }
 
-export interface Suspicion {
+export interface SwimSuspicion {
   readonly startedMs: number
   readonly minMs: number
   readonly maxMs: number
@@ -55,7 +55,7 @@ export interface PendingProbe {
   readonly deadlineMs: number
   readonly nacksExpected: number
   readonly nacksReceived: number
-  readonly tcpWorked: boolean
+  readonly hasTcpAck: boolean
 }
 
 /** An indirect ping that this node sends for another member. */
@@ -100,8 +100,8 @@ export interface SwimState extends SwimConfig {
   /** The local health score (Lifeguard). 0 is healthy. */
   readonly score: number
   /** The progress of a leave. It is `away` while the node has left temporarily to reset its incarnation. */
-  readonly leaving: "no" | "under way" | "done" | "away"
-  readonly suspicions: ReadonlyMap<string, Suspicion>
+  readonly leaving: "no" | "in-progress" | "done" | "away"
+  readonly suspicions: ReadonlyMap<string, SwimSuspicion>
   /** When the last message was received. */
   readonly lastReceivedMs: number
   readonly queue: readonly Broadcast[]
@@ -109,7 +109,7 @@ export interface SwimState extends SwimConfig {
   /** When queued broadcasts are sent next. */
   readonly nextGossipMs: number
   /** The gossip timer is running. It stops while the queue is empty. */
-  readonly gossiping: boolean
+  readonly isGossiping: boolean
   readonly probe: PendingProbe | undefined
   readonly nextProbeMs: number
   /** True if a probe became due while the previous one was running. The next one then starts at once. */
@@ -118,7 +118,7 @@ export interface SwimState extends SwimConfig {
   /** The IDs of pending verifications, by ping sequence number. */
   readonly verifications: ReadonlyMap<number, string>
   readonly exchanges: ReadonlyMap<string, StreamPurpose>
-  /** The earliest time for the next `catchUp`. */
+  /** The earliest time for the next `requestCatchUpSync`. */
   readonly nextCatchUpMs: number
   readonly opened: number
   readonly peers: readonly GossipEndpoint[]
@@ -223,7 +223,7 @@ export function initialSwimState(config: SwimConfig): SwimState {
     queue: [],
     queued: 0,
     nextGossipMs: 0,
-    gossiping: false,
+    isGossiping: false,
     probe: undefined,
     nextProbeMs: 0,
     isProbeDue: false,

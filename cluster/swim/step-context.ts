@@ -18,7 +18,7 @@ import type {
   GossipRejection,
   PingRelay,
   SwimState,
-  Suspicion,
+  SwimSuspicion,
 } from "./state.ts"
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
@@ -28,7 +28,7 @@ type Draft = Omit<
 > & {
   nodes: Map<string, SwimNode>
   ring: string[]
-  suspicions: Map<string, Suspicion>
+  suspicions: Map<string, SwimSuspicion>
   queue: Broadcast[]
   relays: Map<number, PingRelay>
   verifications: Map<number, string>
@@ -96,12 +96,12 @@ export function openStream(
 /** Sends a message with as many piggybacked broadcasts as fit. */
 export function sendWithGossip(context: StepContext, to: GossipEndpoint, message: PacketMessage): void {
   const first = encodeMessage(message)
-  const parts = [first, ...drawBroadcasts(context, first.length)]
+  const parts = [first, ...takePendingBroadcasts(context, first.length)]
   context.effects.push({ kind: "send", to, payload: encodeCompound(parts), checksum: false })
 }
 
 /** Takes the broadcasts that fit beside `usedBytes` and a compound header. */
-export function drawBroadcasts(context: StepContext, usedBytes: number): Uint8Array[] {
+export function takePendingBroadcasts(context: StepContext, usedBytes: number): Uint8Array[] {
   const { draft } = context
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
   const taken = takeBroadcasts(
@@ -110,12 +110,12 @@ export function drawBroadcasts(context: StepContext, usedBytes: number): Uint8Ar
     computeRetransmitLimit(draft.settings.retransmitMult, draft.nodes.size),
   )
   draft.queue = taken.queue
-  if (taken.finished.some(({ isLeave }) => isLeave)) endLeave(context, true)
+  if (taken.finished.some(({ isLeave }) => isLeave)) completeLeave(context, true)
   return taken.messages
 }
 
-export function endLeave(context: StepContext, complete: boolean): void {
-  if (context.draft.leaving !== "under way") return
+export function completeLeave(context: StepContext, complete: boolean): void {
+  if (context.draft.leaving !== "in-progress") return
   context.draft.leaving = "done"
   context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", complete })
 }
@@ -135,7 +135,7 @@ export function shuffle(items: unknown[], random: RandomSource, count = items.le
   }
 }
 
-export const wireStates = ["alive", "suspect", "dead", "left"] as const
+export const nodeStateCodes = ["alive", "suspect", "dead", "left"] as const
 export const listPushPullNodes = (context: StepContext): PushPullNode[] =>
   [...context.draft.nodes.values()].map(entryOf)
 
@@ -145,7 +145,7 @@ function entryOf(node: SwimNode): PushPullNode {
   const { name, addr, port, meta, vsn, incarnation, state } = node
   const known = entries.get(node)
   if (known !== undefined) return known
-  const entry = { name, addr, port, meta, incarnation, state: wireStates.indexOf(state), vsn }
+  const entry = { name, addr, port, meta, incarnation, state: nodeStateCodes.indexOf(state), vsn }
   entries.set(node, entry)
   return entry
 }

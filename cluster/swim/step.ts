@@ -1,7 +1,7 @@
 import type { PacketMessage } from "../../protocols/memberlist/message.ts"
 import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
 import { recordTraffic } from "./isolation.ts"
-import { onAlive, rejoin, onDead, broadcastAlive, sameBytes, onSuspect, onSuspicionTimeout } from "./membership.ts"
+import { onAlive, rejoin, onDead, broadcastAlive, hasSameBytes, onSuspect, onSuspicionTimeout } from "./membership.ts"
 import {
   onAck,
   onIndirectPing,
@@ -22,9 +22,24 @@ import {
   type RandomSource,
   type SwimState,
 } from "./state.ts"
-import { catchUp, runJoinRound, onStreamReply, onStreamRequest, setPeers, onSyncTick, syncWith } from "./sync.ts"
+import {
+  requestCatchUpSync,
+  runJoinRound,
+  onStreamReply,
+  onStreamRequest,
+  setPeers,
+  onSyncTick,
+  syncWith,
+} from "./sync.ts"
 import { onVerifyTimeout, verifyMember, onVerifyTimer } from "./verify.ts"
-import { createStepContext, drawBroadcasts, endLeave, pickRandom, setTimer, type StepContext } from "./step-context.ts"
+import {
+  createStepContext,
+  takePendingBroadcasts,
+  completeLeave,
+  pickRandom,
+  setTimer,
+  type StepContext,
+} from "./step-context.ts"
 
 /** Timeout for sending the leave message, as in MetalLB. */
 const LEAVE_MS = 1000
@@ -86,9 +101,10 @@ export function step(
 function syncWithReturnedNodes(before: SwimState, context: StepContext): void {
   for (const effect of context.effects) {
     // Only the node itself can confirm such a high incarnation.
-    if (effect.kind === "refused" && effect.reason === "incarnation-too-high") catchUp(context, effect.node ?? "")
+    if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
+      requestCatchUpSync(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
-    if (before.nodes.get(effect.node.name)?.state === "dead") catchUp(context, effect.node.name)
+    if (before.nodes.get(effect.node.name)?.state === "dead") requestCatchUpSync(context, effect.node.name)
   }
 }
 
@@ -106,7 +122,7 @@ function start(context: StepContext): void {
 /** Broadcasts this node's metadata if it has changed. */
 function updateMeta(context: StepContext, meta: Uint8Array): void {
   const { draft } = context
-  if (sameBytes(draft.meta, meta)) return
+  if (hasSameBytes(draft.meta, meta)) return
   draft.meta = meta
   if (draft.leaving === "no") broadcastAlive(context)
 }
@@ -147,7 +163,7 @@ const timers: Readonly<Record<string, (context: StepContext, nodeName: string) =
   unverified: (context, seqNo) => onVerifyTimeout(context, Number(seqNo)),
   join: runJoinRound,
   return: rejoin,
-  leave: (context) => endLeave(context, false),
+  leave: (context) => completeLeave(context, false),
 }
 
 function onTimer(context: StepContext, timer: string): void {
@@ -159,11 +175,11 @@ function onTimer(context: StepContext, timer: string): void {
 /** Sets the gossip timer if broadcasts are queued. Without any, no timer runs, which saves wake-ups. */
 function scheduleGossip(context: StepContext): void {
   const { draft, nowMs } = context
-  if (draft.gossiping || draft.queue.length === 0) return
+  if (draft.isGossiping || draft.queue.length === 0) return
   const { gossipIntervalMs } = draft.settings
   const passed = Math.max(0, Math.ceil((nowMs - draft.nextGossipMs) / gossipIntervalMs))
   draft.nextGossipMs += passed * gossipIntervalMs
-  draft.gossiping = true
+  draft.isGossiping = true
   setTimer(context, "gossip", draft.nextGossipMs - nowMs)
 }
 
@@ -171,7 +187,7 @@ function scheduleGossip(context: StepContext): void {
 function gossip(context: StepContext): void {
   const { draft, nowMs, random } = context
   const { gossipIntervalMs, gossipNodes, gossipToTheDeadMs } = draft.settings
-  draft.gossiping = false
+  draft.isGossiping = false
   draft.nextGossipMs += gossipIntervalMs
   const reachable = [...draft.nodes.values()].filter(
     ({ name, state, changedMs }) =>
@@ -179,7 +195,7 @@ function gossip(context: StepContext): void {
       (state === "alive" || state === "suspect" || (state === "dead" && nowMs - changedMs <= gossipToTheDeadMs)),
   )
   for (const node of pickRandom(reachable, gossipNodes, random)) {
-    const messages = drawBroadcasts(context, 0)
+    const messages = takePendingBroadcasts(context, 0)
     if (messages.length === 0) return
     const payload = encodeCompound(messages)
     context.effects.push({ kind: "send", to: getNodeEndpoint(node), payload, checksum: supportsChecksum(node) })
@@ -191,15 +207,15 @@ function leave(context: StepContext): void {
   const { draft } = context
   context.effects.push({ kind: "cancel-timer", timer: "return" })
   if (draft.leaving === "done") return void context.effects.push({ kind: "left", complete: true })
-  if (draft.leaving === "under way") return
-  draft.leaving = "under way"
+  if (draft.leaving === "in-progress") return
+  draft.leaving = "in-progress"
   draft.round = undefined
   context.effects.push({ kind: "cancel-timer", timer: "join" })
   const self = draft.nodes.get(draft.name)
   if (self) onDead(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: self.incarnation })
   const others = [...draft.nodes.values()].some((node) => node.name !== draft.name && isMember(node))
   if (others) setTimer(context, "leave", LEAVE_MS)
-  else endLeave(context, true)
+  else completeLeave(context, true)
 }
 
 function unreachable(value: never): never {

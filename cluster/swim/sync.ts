@@ -29,7 +29,7 @@ const catchUpEveryMs = 1000
  * Starts a rate-limited push/pull with a node that was considered dead, because both sides have probably missed
  * updates.
  */
-export function catchUp(context: StepContext, name: string): void {
+export function requestCatchUpSync(context: StepContext, name: string): void {
   const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchingUp) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
@@ -121,9 +121,9 @@ export function checkVersions(context: StepContext, remote: readonly PushPullNod
       highest = Math.min(highest, vsn[at + 1] ?? 0)
     }
     for (const { name, vsn } of all) {
-      const speaks = vsn?.[at + 2] ?? 0
-      if (speaks < lowest || speaks > highest)
-        return `${label} version ${speaks} of ${name} is outside ${lowest} to ${highest}`
+      const currentVersion = vsn?.[at + 2] ?? 0
+      if (currentVersion < lowest || currentVersion > highest)
+        return `${label} version ${currentVersion} of ${name} is outside ${lowest} to ${highest}`
     }
   }
   return undefined

@@ -208,9 +208,9 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
     const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
     context.log.warn("the witness is unreachable; announcements continue without it", fields)
   }
-  const gone = failuresInARow * settings.everyMs >= settings.ttlMs
+  const isExpired = failuresInARow * settings.everyMs >= settings.ttlMs
   const counts = { ...state.counts, failures: state.counts.failures + 1 }
-  const conflicts = gone ? [] : state.conflicts
+  const conflicts = isExpired ? [] : state.conflicts
   return report({ ...state, inFlight: undefined, failuresInARow, up: false, conflicts, counts }, context)
 }
 

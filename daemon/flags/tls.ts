@@ -1,4 +1,4 @@
-import { quote } from "../../config/go-text.ts"
+import { quoteGoString } from "../../config/go-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** Server options for Node's `tls` module. */
@@ -66,7 +66,7 @@ export function parseTlsSettings(
   const ecdhCurve = curveIds === "" ? ok("") : curveList(curveIds)
   if (!ecdhCurve.ok) return err(`parsing tls-curve-preferences: ${ecdhCurve.error}`)
   const version = Object.hasOwn(versions, minVersion) ? versions[minVersion] : undefined
-  if (version === undefined) return err(`parsing tls-min-version: unknown tls version ${quote(minVersion)}`)
+  if (version === undefined) return err(`parsing tls-min-version: unknown tls version ${quoteGoString(minVersion)}`)
   if (ciphers.value !== "" && version === "TLSv1.3") return err("cipher suites cannot be configured with TLS 1.3")
   return ok({
     minVersion: version,
@@ -87,7 +87,8 @@ function cipherList(text: string): Result<string, string> {
 function curveList(text: string): Result<string, string> {
   const ids = text.split(",").map((id) => id.trim())
   const bad = ids.find((id) => !(/^\d+$/.test(id) && BigInt(id) <= 65_535n))
-  if (bad !== undefined) return err(`invalid curve preference ${quote(bad)}: must be a numeric CurveID (0-65535)`)
+  if (bad !== undefined)
+    return err(`invalid curve preference ${quoteGoString(bad)}: must be a numeric CurveID (0-65535)`)
   const seen = new Set<number>()
   const names: string[] = []
   for (const id of ids.map(Number)) {

@@ -8,12 +8,12 @@ import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import { showNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
 import {
-  readText,
+  readOptionalFile,
   type ReloaderFiles,
   type ReloadStatus,
   readReloadStatus,
   signalReloader,
-  writeConfiguration,
+  writeFrrConfiguration,
 } from "./reloader-files.ts"
 
 export interface FrrFilesOptions {
@@ -87,7 +87,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
     if (wanted === undefined) return
     const configuration = wanted
     const text = textOf(configuration)
-    const stored = writeConfiguration(files.configuration, text)
+    const stored = writeFrrConfiguration(files.configuration, text)
     const signalled = stored.ok ? signalReloader(files.pid) : stored
     if (!signalled.ok) {
       const cause = stored.ok ? "reload" : "writeConfig"
@@ -122,7 +122,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
       problem = undefined
       return publish()
     }
-    const reason = readText(files.lastError)?.trim()
+    const reason = readOptionalFile(files.lastError)?.trim()
     const cause = { op: "reload-validate", cause: "frr reload failed", status: "failure" }
     log.error("FRR rejected the configuration", { ...cause, error: "reload failure" })
     problem = `FRR rejected the configuration and keeps the last valid one${reason ? `: ${reason.slice(-1000)}` : ""}`
@@ -169,7 +169,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   return {
     desire(configuration) {
       // Without a file, there is no configuration of a previous run to remove.
-      if (configuration === undefined && readText(files.configuration) === undefined) return
+      if (configuration === undefined && readOptionalFile(files.configuration) === undefined) return
       wanted = configuration ?? { routers: [], bfdProfiles: [] }
       changed()
     },

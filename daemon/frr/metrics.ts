@@ -4,7 +4,7 @@ import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import { exportBfdMetrics, type BfdSessionCounters } from "../metrics/bfd.ts"
 import { exportBgpSessionMetrics } from "../metrics/bgp.ts"
-import type { Exporter } from "../metrics/exporter.ts"
+import type { MetricsExporter } from "../metrics/exporter.ts"
 import { type HttpHandler, textResponse } from "../http/serve.ts"
 import { showNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
 import type { FrrDaemon } from "./vty.ts"
@@ -16,7 +16,7 @@ export type FrrQuery = (daemon: FrrDaemon, command: string) => Promise<Result<st
 const defaultPort = 179
 
 /** Exports FRR's counters under MetalLB's metric names. A daemon that does not respond is logged and skipped. */
-export async function exportFrrMetrics(to: Exporter, query: FrrQuery, log: Log): Promise<void> {
+export async function exportFrrMetrics(to: MetricsExporter, query: FrrQuery, log: Log): Promise<void> {
   const outputOf = async (daemon: FrrDaemon, command: string, description: string): Promise<string> => {
     const answer = await query(daemon, command)
     if (answer.ok) return answer.value

@@ -22,11 +22,11 @@ export const getReloaderFiles = (directory: string): ReloaderFiles => ({
 
 /** Sends SIGHUP to the reloader, after checking that its PID was not reused by another program. */
 export function signalReloader(pidFile: string, processes = "/proc"): Result<void, string> {
-  const text = readText(pidFile)
+  const text = readOptionalFile(pidFile)
   if (text === undefined) return err(`the FRR reloader is not running: ${pidFile} does not exist`)
   if (!/^[1-9]\d{0,9}\s*$/.test(text)) return err(`${pidFile} does not contain a PID`)
   const pid = Number(text)
-  const command = readText(`${processes}/${pid}/cmdline`)
+  const command = readOptionalFile(`${processes}/${pid}/cmdline`)
   if (command === undefined) return err(`the FRR reloader is not running: there is no process ${pid}`)
   if (!command.includes("frr-reloader"))
     return err(`the FRR reloader is not running: process ${pid} is another program`)
@@ -46,7 +46,7 @@ export interface ReloadStatus {
 
 /** Reads the status file (`<epoch seconds> success|failure`). Returns undefined before the first reload. */
 export function readReloadStatus(file: string): ReloadStatus | undefined {
-  const text = readText(file)
+  const text = readOptionalFile(file)
   if (text === undefined) return undefined
   const [, seconds = "", outcome] = /^(\d+) (success|failure)\s*$/.exec(text) ?? []
   const written = `${seconds} ${statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0}`
@@ -54,7 +54,7 @@ export function readReloadStatus(file: string): ReloadStatus | undefined {
 }
 
 /** Returns a file's content, or undefined if it cannot be read. */
-export function readText(file: string): string | undefined {
+export function readOptionalFile(file: string): string | undefined {
   try {
     return readFileSync(file, "utf8")
   } catch {
@@ -63,7 +63,7 @@ export function readText(file: string): string | undefined {
 }
 
 /** Writes `frr.conf` in place, because the file may be bind-mounted. Mode 0600 protects its passwords. */
-export function writeConfiguration(file: string, text: string): Result<void, string> {
+export function writeFrrConfiguration(file: string, text: string): Result<void, string> {
   try {
     writeFileSync(file, text, { mode: 0o600 })
     return ok(undefined)

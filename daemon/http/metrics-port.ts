@@ -37,7 +37,7 @@ export function createMetricsHandler(read: () => Promise<string>): HttpHandler {
  * Serves `/metrics` over HTTPS to clients that the API server authorizes. Returns an error message if the port cannot
  * be opened.
  */
-export async function openMetrics({
+export async function openMetricsPort({
   certDirectory,
   settings,
   time = systemClock,

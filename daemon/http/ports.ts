@@ -1,7 +1,7 @@
 import { err, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import { formatListenError } from "./http-server.ts"
-import type { Exporter } from "../metrics/exporter.ts"
+import type { MetricsExporter } from "../metrics/exporter.ts"
 import type { HttpServer } from "./serve.ts"
 
 const retryMs = 10_000
@@ -36,7 +36,7 @@ export class HttpPorts {
     return port
   }
 
-  metrics(to: Exporter): void {
+  metrics(to: MetricsExporter): void {
     const ports = [...this.#ports]
     to.gauge(
       "troupe_port_open",

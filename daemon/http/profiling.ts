@@ -17,7 +17,7 @@ export function parseProfilingAddress(address: string): Result<HttpListenAddress
   return ok({ host: (parts[1] ?? "").replace(/^\[(.*)\]$/, "$1") || "0.0.0.0", port })
 }
 
-export interface Profiling {
+export interface ProfilingServer {
   readonly handler: HttpHandler
   readonly stop: () => void
 }
@@ -26,7 +26,7 @@ export interface Profiling {
  * Serves `/debug/pprof/profile?seconds=N` and `/debug/pprof/heap` for the main thread, like Go's `net/http/pprof`. Heap
  * sampling starts at once.
  */
-export async function startProfiling(): Promise<Profiling> {
+export async function startProfiling(): Promise<ProfilingServer> {
   const session = new Session()
   session.connect()
   await session.post("HeapProfiler.startSampling", { samplingInterval: heapPeriodBytes })

@@ -125,11 +125,11 @@ export async function serveHttp(
   }
 
   const tls = "tls" in at ? at.tls : undefined
-  const made = await createHttpServer(tls, (request, response) =>
+  const created = await createHttpServer(tls, (request, response) =>
     requests.add(request, response, () => void respond(request, response)),
   )
-  if (!made.ok) return made
-  const server = made.value
+  if (!created.ok) return created
+  const server = created.value
   server.on("connection", (socket: Socket) => connections.add(socket))
   if ("socket" in at) await removeStaleSocket(at.socket)
   const place = "socket" in at ? at.socket : `${at.host}:${at.port}`

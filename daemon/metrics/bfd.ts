@@ -1,5 +1,5 @@
 import type { BfdSessionReport } from "../../actors/bfd/messages.ts"
-import type { Exporter, Samples } from "./exporter.ts"
+import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
 /** The fields of a BFD session that both the native backend and FRR provide. */
 export type BfdSessionCounters = Pick<BfdSessionReport, "peer" | "vrf" | "state"> & {
@@ -7,11 +7,11 @@ export type BfdSessionCounters = Pick<BfdSessionReport, "peer" | "vrf" | "state"
 }
 
 /** Exports the BFD metrics of MetalLB's FRR mode. */
-export function exportBfdMetrics(to: Exporter, sessions: readonly BfdSessionCounters[]): void {
+export function exportBfdMetrics(to: MetricsExporter, sessions: readonly BfdSessionCounters[]): void {
   const labels = ["peer", "vrf"]
   // Sessions with the same peer and different source addresses share one label set.
   const byPeer = Map.groupBy(sessions, ({ peer, vrf = "default" }) => `${peer} ${vrf}`)
-  const samples = (value: (ofPeer: readonly BfdSessionCounters[]) => number): Samples =>
+  const samples = (value: (ofPeer: readonly BfdSessionCounters[]) => number): MetricSamples =>
     [...byPeer.values()].map((ofPeer) => [[ofPeer[0]?.peer ?? "", ofPeer[0]?.vrf ?? "default"], value(ofPeer)])
   to.gauge(
     "metallb_bfd_session_up",

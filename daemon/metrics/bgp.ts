@@ -1,5 +1,5 @@
 import type { MessageCounts, SessionReport } from "../../actors/session/messages.ts"
-import type { Exporter, Samples } from "./exporter.ts"
+import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
 /** The fields of a BGP session that both the native backend and FRR provide. */
 export type BgpSessionCounters = Pick<
@@ -13,7 +13,7 @@ const labels = ["peer", "vrf"]
  * Exports the BGP metrics of both MetalLB's native mode and its FRR mode, so that either dashboard works. `peer` is
  * `<address>:<port>`.
  */
-export function exportBgpMetrics(to: Exporter, sessions: readonly SessionReport[]): void {
+export function exportBgpMetrics(to: MetricsExporter, sessions: readonly SessionReport[]): void {
   exportBgpSessionMetrics(to, sessions)
   const { samples, sum } = byPeer(sessions)
   to.gauge(
@@ -46,7 +46,7 @@ export function exportBgpMetrics(to: Exporter, sessions: readonly SessionReport[
 }
 
 /** Exports the BGP metrics of MetalLB's FRR mode. */
-export function exportBgpSessionMetrics(to: Exporter, sessions: readonly BgpSessionCounters[]): void {
+export function exportBgpSessionMetrics(to: MetricsExporter, sessions: readonly BgpSessionCounters[]): void {
   const { samples, sum } = byPeer(sessions)
   to.gauge(
     "metallb_bgp_session_up",
@@ -61,7 +61,7 @@ export function exportBgpSessionMetrics(to: Exporter, sessions: readonly BgpSess
     sum(({ prefixesSent }) => prefixesSent),
   )
   // frr-k8s exports its message counters itself.
-  const counted = (value: (session: BgpSessionCounters) => number): Samples =>
+  const counted = (value: (session: BgpSessionCounters) => number): MetricSamples =>
     sessions.some(({ messages }) => messages !== undefined) ? sum(value) : []
   to.counter(
     "metallb_bgp_updates_total",
@@ -84,12 +84,12 @@ function byPeer<Session extends BgpSessionCounters>(sessions: readonly Session[]
     JSON.stringify([`${address}:${port}`, transport.vrf ?? "default"]),
   )
   /** Omits the sample if `value` returns undefined. */
-  const samples = (value: (group: readonly Session[]) => number | undefined): Samples =>
+  const samples = (value: (group: readonly Session[]) => number | undefined): MetricSamples =>
     [...groups].flatMap(([key, group]) => {
       const one = value(group)
       return one === undefined ? [] : [[JSON.parse(key) as string[], one] as const]
     })
-  const sum = (value: (session: Session) => number): Samples =>
+  const sum = (value: (session: Session) => number): MetricSamples =>
     samples((group) => group.reduce((total, session) => total + value(session), 0))
   return { samples, sum }
 }

@@ -1,8 +1,11 @@
 import type { HistoryMetrics } from "../../actors/history/messages.ts"
-import type { Exporter, Samples } from "./exporter.ts"
+import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
 /** Exports the size and the counters of the history. */
-export function exportHistoryMetrics(to: Exporter, { entries, characters, written, lost }: HistoryMetrics): void {
+export function exportHistoryMetrics(
+  to: MetricsExporter,
+  { entries, characters, written, lost }: HistoryMetrics,
+): void {
   to.gauge("troupe_history_entries", "Entries of the history that are in memory", [], [[[], entries]])
   to.gauge("troupe_history_bytes", "Size of the history entries in memory", [], [[[], characters]])
   to.counter("troupe_history_written_total", "History entries recorded", [], [[[], written]])
@@ -10,12 +13,12 @@ export function exportHistoryMetrics(to: Exporter, { entries, characters, writte
 }
 
 /** Exports the probe requests by outcome. */
-export function exportProbeMetrics(to: Exporter, samples: Samples): void {
+export function exportProbeMetrics(to: MetricsExporter, samples: MetricSamples): void {
   to.counter("troupe_probe_requests_total", "Probe requests, by outcome", ["outcome"], samples)
 }
 
 /** Exports the losses of real-time priority by thread. */
-export function exportRealtimeMetrics(to: Exporter, samples: Samples): void {
+export function exportRealtimeMetrics(to: MetricsExporter, samples: MetricSamples): void {
   to.counter(
     "troupe_realtime_stepdowns_total",
     "Times that a thread temporarily lost its real-time priority because it used too much CPU",
@@ -25,7 +28,7 @@ export function exportRealtimeMetrics(to: Exporter, samples: Samples): void {
 }
 
 /** Exports the webhook requests by path and outcome. */
-export function exportWebhookOutcomeMetrics(to: Exporter, samples: Samples): void {
+export function exportWebhookOutcomeMetrics(to: MetricsExporter, samples: MetricSamples): void {
   to.counter(
     "troupe_webhook_requests_total",
     "Webhook requests of the API server by their outcome",

@@ -1,5 +1,5 @@
 import type { AllocatorMetrics, StatusWriterMetrics } from "../../actors/allocator/messages.ts"
-import type { Exporter, Samples } from "./exporter.ts"
+import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 import type { Leadership } from "../leadership.ts"
 import { exportClientMetrics } from "./metrics.ts"
 import type { WorkQueueMetrics } from "./work.ts"
@@ -21,7 +21,7 @@ export const listControllerWorkQueues = ({
 ]
 
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
-export function exportControllerClientMetrics(to: Exporter, active: ActiveControllerMetrics | undefined): void {
+export function exportControllerClientMetrics(to: MetricsExporter, active: ActiveControllerMetrics | undefined): void {
   // As in MetalLB, each failed write counts as an update and as an error.
   const failedWrites = active?.writer.writing.results.error ?? 0
   exportClientMetrics(to, {
@@ -34,11 +34,12 @@ export function exportControllerClientMetrics(to: Exporter, active: ActiveContro
 
 /** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
 export function exportControllerMetrics(
-  to: Exporter,
+  to: MetricsExporter,
   { pools, services, addresses, reconciles, retention, probes }: AllocatorMetrics,
 ): void {
   type Pool = AllocatorMetrics["pools"][number]
-  const perPool = (value: (pool: Pool) => bigint): Samples => pools.map((pool) => [[pool.pool], Number(value(pool))])
+  const perPool = (value: (pool: Pool) => bigint): MetricSamples =>
+    pools.map((pool) => [[pool.pool], Number(value(pool))])
   const gauges: readonly (readonly [string, string, (pool: Pool) => bigint])[] = [
     ["addresses_total", "Number of usable IP addresses, per pool", ({ total }) => total],
     [
@@ -109,7 +110,7 @@ export function exportControllerMetrics(
 }
 
 /** Exports `troupe_leader`, and client-go's gauge if leader election is on. */
-export function exportLeaderMetrics(to: Exporter, { role, lease }: Pick<Leadership, "role" | "lease">): void {
+export function exportLeaderMetrics(to: MetricsExporter, { role, lease }: Pick<Leadership, "role" | "lease">): void {
   const leads = Number(role() === "leader")
   to.gauge("troupe_leader", "1 if this controller assigns addresses, 0 if it stands by", [], [[[], leads]])
   const name = lease()

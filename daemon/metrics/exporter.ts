@@ -1,14 +1,14 @@
 import type { Histogram } from "../../common/work-meter.ts"
 
 /** Collects the metrics of one scrape. Values are read from the actors each time. */
-export interface Exporter {
+export interface MetricsExporter {
   /** Each sample lists its label values in the order of `labels`. */
-  readonly gauge: (name: string, help: string, labels: readonly string[], samples: Samples) => void
-  readonly counter: (name: string, help: string, labels: readonly string[], samples: Samples) => void
+  readonly gauge: (name: string, help: string, labels: readonly string[], samples: MetricSamples) => void
+  readonly counter: (name: string, help: string, labels: readonly string[], samples: MetricSamples) => void
   /** All samples have the same bounds. */
   readonly histogram: (name: string, help: string, labels: readonly string[], samples: HistogramSamples) => void
 }
 
 export type HistogramSamples = Iterable<readonly [labels: readonly string[], value: Histogram]>
 
-export type Samples = Iterable<readonly [labels: readonly string[], value: number]>
+export type MetricSamples = Iterable<readonly [labels: readonly string[], value: number]>

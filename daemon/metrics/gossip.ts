@@ -1,8 +1,8 @@
 import type { GossipCounters } from "../../cluster/messages.ts"
-import type { Exporter } from "./exporter.ts"
+import type { MetricsExporter } from "./exporter.ts"
 
 /** Exports the gossip metrics, unless `counters` is undefined. */
-export function exportGossipMetrics(to: Exporter, counters: GossipCounters | undefined): void {
+export function exportGossipMetrics(to: MetricsExporter, counters: GossipCounters | undefined): void {
   if (counters === undefined) return
   to.counter(
     "troupe_gossip_refused_total",

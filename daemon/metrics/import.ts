@@ -1,10 +1,10 @@
 import type { BgpReport, SessionReport } from "../../actors/session/messages.ts"
 import { importRejections } from "../../protocols/bgp/rib-in.ts"
-import type { Exporter, Samples } from "./exporter.ts"
+import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
 /** Exports the metrics of imported routes and BGP listeners. */
 export function exportRouteImportMetrics(
-  to: Exporter,
+  to: MetricsExporter,
   sessions: readonly SessionReport[],
   { listeners = [], kernel }: Pick<BgpReport, "listeners" | "kernel">,
 ): void {
@@ -26,7 +26,7 @@ export function exportRouteImportMetrics(
     ),
   )
   const labels = ["address", "port", "vrf"]
-  const ofListeners = (value: (listener: (typeof listeners)[number]) => number): Samples =>
+  const ofListeners = (value: (listener: (typeof listeners)[number]) => number): MetricSamples =>
     listeners.map((one) => [[one.address, String(one.port), one.vrf ?? "default"], value(one)])
   to.gauge(
     "troupe_bgp_listener_up",
@@ -47,7 +47,7 @@ export function exportRouteImportMetrics(
     ofListeners(({ refused }) => refused),
   )
   if (kernel === undefined) return
-  const plain = (value: number): Samples => [[[], value]]
+  const plain = (value: number): MetricSamples => [[[], value]]
   to.gauge("troupe_kernel_routes", "Imported routes in the kernel's tables", [], plain(kernel.routes))
   to.gauge("troupe_kernel_rules", "Policy routing rules for imported routes", [], plain(kernel.rules))
   to.gauge(

@@ -1,16 +1,16 @@
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import type { EventCounts } from "../../kubernetes/client/events.ts"
 import type { System } from "../../supervision/system.ts"
-import type { Exporter, Samples } from "./exporter.ts"
+import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 import { exportRequestMetrics } from "./request.ts"
 
 /** Returns the metrics that `fill` exports, in Prometheus' text format. The first call loads prom-client. */
-export async function scrape(fill: (to: Exporter) => Promise<void> | void): Promise<string> {
+export async function scrape(fill: (to: MetricsExporter) => Promise<void> | void): Promise<string> {
   return (await import("./prometheus-text.ts")).renderMetricsText(fill)
 }
 
 /** Exports the Kubernetes Events by outcome. */
-export function exportEventMetrics(to: Exporter, counts: EventCounts): void {
+export function exportEventMetrics(to: MetricsExporter, counts: EventCounts): void {
   to.counter(
     "troupe_events_total",
     "Kubernetes Events by outcome: written, suppressed (rate limit), gathered (aggregated) or lost",
@@ -21,7 +21,7 @@ export function exportEventMetrics(to: Exporter, counts: EventCounts): void {
 
 /** Exports MetalLB's four `metallb_k8s_client_*` metrics. */
 export function exportClientMetrics(
-  to: Exporter,
+  to: MetricsExporter,
   client: {
     readonly updates: number
     readonly updateErrors: number
@@ -29,7 +29,7 @@ export function exportClientMetrics(
     readonly stale: boolean
   },
 ): void {
-  const plain = (value: number | boolean): Samples => [[[], Number(value)]]
+  const plain = (value: number | boolean): MetricSamples => [[[], Number(value)]]
   to.counter(
     "metallb_k8s_client_updates_total",
     "Number of k8s object updates that have been processed",
@@ -57,9 +57,13 @@ export function exportClientMetrics(
 }
 
 /** Exports the actor and API request metrics of both daemons. */
-export function exportCommonMetrics(to: Exporter, system: System, cluster: Pick<Cluster, "server" | "counters">): void {
+export function exportCommonMetrics(
+  to: MetricsExporter,
+  system: System,
+  cluster: Pick<Cluster, "server" | "counters">,
+): void {
   const { actors, messages, restarts } = system.counters()
-  const plain = (value: number): Samples => [[[], value]]
+  const plain = (value: number): MetricSamples => [[[], value]]
   to.gauge("troupe_actors", "Running actors in all threads of this process", [], plain(actors))
   to.counter("troupe_messages_total", "Messages that actors have handled", [], plain(messages))
   to.counter("troupe_actor_restarts_total", "Actors that were restarted after a crash", [], plain(restarts))

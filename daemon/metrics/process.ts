@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { monitorEventLoopDelay } from "node:perf_hooks"
 import prom from "prom-client"
-import type { Exporter } from "./exporter.ts"
+import type { MetricsExporter } from "./exporter.ts"
 
 let watched: prom.Registry | undefined
 
@@ -49,7 +49,7 @@ export function exportProcessMetrics(): Promise<string> {
 }
 
 /** Exports the `process_*` metrics that Go's client has and prom-client lacks. */
-export function exportKernelMetrics(to: Exporter): void {
+export function exportKernelMetrics(to: MetricsExporter): void {
   const [names = "", values = ""] = read("net/netstat").match(/^IpExt: .*$/gm) ?? []
   const octets = (name: string) => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0)
   const received = "process_network_receive_bytes_total"

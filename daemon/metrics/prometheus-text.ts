@@ -1,14 +1,14 @@
 import prom from "prom-client"
 import type { Histogram } from "../../common/work-meter.ts"
-import type { Exporter } from "./exporter.ts"
+import type { MetricsExporter } from "./exporter.ts"
 import { exportKernelMetrics, exportProcessMetrics } from "./process.ts"
 
 /** Renders the metrics from `fill` and those of the process in Prometheus' text format. */
-export async function renderMetricsText(fill: (to: Exporter) => Promise<void> | void): Promise<string> {
+export async function renderMetricsText(fill: (to: MetricsExporter) => Promise<void> | void): Promise<string> {
   const registry = new prom.Registry()
   const labelled = (names: readonly string[], values: readonly string[]) =>
     Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
-  const to: Exporter = {
+  const to: MetricsExporter = {
     gauge(name, help, labels, samples) {
       const gauge = new prom.Gauge({ name, help, labelNames: [...labels], registers: [registry] })
       for (const [values, value] of samples) gauge.set(labelled(labels, values), value)

@@ -1,10 +1,10 @@
 import type { Histogram } from "../../common/work-meter.ts"
 import type { RequestCounter } from "../../kubernetes/client/counters.ts"
 import { httpMethodsByVerb } from "../../kubernetes/client/verbs.ts"
-import type { Exporter } from "./exporter.ts"
+import type { MetricsExporter } from "./exporter.ts"
 
 /** Exports API request metrics under client-go's names, and ours by resource. */
-export function exportRequestMetrics(to: Exporter, host: string, requests: readonly RequestCounter[]): void {
+export function exportRequestMetrics(to: MetricsExporter, host: string, requests: readonly RequestCounter[]): void {
   const byOutcome = Map.groupBy(requests, ({ verb, code }) => `${httpMethodsByVerb[verb]} ${code}`)
   to.counter(
     "rest_client_requests_total",

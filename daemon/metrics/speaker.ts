@@ -1,8 +1,8 @@
-import type { PoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
+import type { ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
 import type { LivenessReport } from "../../actors/layer2/messages.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
-import type { Exporter, Samples } from "./exporter.ts"
+import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 import { exportRouteImportMetrics } from "./import.ts"
 import { exportClientMetrics } from "./metrics.ts"
 import { exportWitnessMetrics } from "./witness.ts"
@@ -11,11 +11,11 @@ import type { WorkQueueMetrics } from "./work.ts"
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
 
 /** Exports the speaker's metrics. Those of MetalLB keep their names and labels. */
-export function exportSpeakerMetrics(to: Exporter, metrics: SpeakerMetrics): void {
+export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetrics): void {
   const { node, announced, layer2, sessions } = metrics
-  const byIp = (counts: Readonly<Record<string, number>>): Samples =>
+  const byIp = (counts: Readonly<Record<string, number>>): MetricSamples =>
     Object.entries(counts).map(([ip, count]) => [[ip], count])
-  const plain = (value: number): Samples => [[[], value]]
+  const plain = (value: number): MetricSamples => [[[], value]]
   to.gauge(
     "metallb_speaker_announced",
     "Services being announced from this node. This is desired state only",
@@ -88,7 +88,7 @@ export function listSpeakerWorkQueues({ deciding, configuring }: SpeakerMetrics)
 }
 
 /** Exports the metrics of election policies. */
-function policyMetrics(to: Exporter, { state, claims }: PoliciesStatus): void {
+function policyMetrics(to: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
   const on = Number(state === "on")
   to.gauge(
     "troupe_layer2_election_policies",
@@ -101,9 +101,9 @@ function policyMetrics(to: Exporter, { state, claims }: PoliciesStatus): void {
 
 /** Exports the metrics of layer 2 failure detection. */
 function livenessMetrics(
-  to: Exporter,
+  to: MetricsExporter,
   { counts, taken, yielded }: LivenessReport,
-  plain: (value: number) => Samples,
+  plain: (value: number) => MetricSamples,
 ): void {
   to.counter(
     "troupe_layer2_takeovers_total",

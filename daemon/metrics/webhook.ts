@@ -1,21 +1,21 @@
 import { createHistogram } from "../../common/work-meter.ts"
-import type { Exporter } from "./exporter.ts"
+import type { MetricsExporter } from "./exporter.ts"
 import type { HandlerResponse, HttpHandler, RequestHead } from "../http/serve.ts"
 
 /** The Prometheus client's default bounds, in seconds: controller-runtime's for webhooks. */
 const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
-export interface MeasuredWebhooks {
+export interface InstrumentedWebhooks {
   readonly handler: HttpHandler
   readonly refuse: (head: RequestHead) => HandlerResponse | undefined
-  readonly metrics: (to: Exporter) => void
+  readonly metrics: (to: MetricsExporter) => void
 }
 
 /** Wraps the webhook handlers with controller-runtime's metrics. Unknown paths are not counted. */
 export function instrumentWebhooks(
   handle: HttpHandler,
   refuse: (head: RequestHead) => HandlerResponse | undefined,
-): MeasuredWebhooks {
+): InstrumentedWebhooks {
   const inFlight = new Map<string, number>()
   const requests = new Map<string, Map<number, number>>()
   const seconds = new Map<string, ReturnType<typeof createHistogram>>()

@@ -1,8 +1,8 @@
 import type { WitnessStatus } from "../../actors/announcer/messages.ts"
-import type { Exporter } from "./exporter.ts"
+import type { MetricsExporter } from "./exporter.ts"
 
 /** Exports the witness metrics, if a witness is configured. */
-export function exportWitnessMetrics(to: Exporter, witness: WitnessStatus | undefined): void {
+export function exportWitnessMetrics(to: MetricsExporter, witness: WitnessStatus | undefined): void {
   if (witness === undefined) return
   const { up, claims, unclaimed, conflicts, left, counts } = witness
   const gauge = (name: string, help: string, value: number) =>

@@ -1,6 +1,6 @@
 import type { WorkCounts } from "../../common/work-meter.ts"
 import type { ReconcilerCounts } from "../../kubernetes/client/reconciler.ts"
-import type { Exporter, Samples } from "./exporter.ts"
+import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
 /** A work queue, named after the corresponding controller of MetalLB. */
 export interface WorkQueueMetrics {
@@ -19,10 +19,10 @@ export const toWorkQueueMetrics = (name: string, { work, workers }: ReconcilerCo
 })
 
 /** Exports the work queue and reconcile metrics of client-go and controller-runtime. */
-export function exportWorkQueueMetrics(to: Exporter, all: readonly WorkQueueMetrics[]): void {
+export function exportWorkQueueMetrics(to: MetricsExporter, all: readonly WorkQueueMetrics[]): void {
   const queues = all.filter(({ unqueued }) => unqueued !== true)
   const labels = ["name", "controller"]
-  const each = (value: (counts: WorkCounts) => number): Samples =>
+  const each = (value: (counts: WorkCounts) => number): MetricSamples =>
     queues.map(({ name, counts }) => [[name, name], value(counts)])
   to.gauge(
     "workqueue_depth",
@@ -70,7 +70,7 @@ export function exportWorkQueueMetrics(to: Exporter, all: readonly WorkQueueMetr
   reconciliations(to, all)
 }
 
-function reconciliations(to: Exporter, all: readonly WorkQueueMetrics[]): void {
+function reconciliations(to: MetricsExporter, all: readonly WorkQueueMetrics[]): void {
   to.counter(
     "controller_runtime_reconcile_total",
     "Total number of reconciliations per controller",
@@ -79,7 +79,8 @@ function reconciliations(to: Exporter, all: readonly WorkQueueMetrics[]): void {
       Object.entries(counts.results).map(([result, count]) => [[name, result], count] as const),
     ),
   )
-  const per = (value: (work: WorkQueueMetrics) => number): Samples => all.map((work) => [[work.name], value(work)])
+  const per = (value: (work: WorkQueueMetrics) => number): MetricSamples =>
+    all.map((work) => [[work.name], value(work)])
   to.counter(
     "controller_runtime_reconcile_errors_total",
     "Total number of reconciliation errors per controller",

@@ -1,7 +1,7 @@
 import { type ConflictDetectorConfig, conflictDetectorActor } from "../../actors/address-probe/conflict-detector.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createRawLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/raw-loop.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
@@ -14,7 +14,7 @@ export interface AddressProbeThreadConfig extends ConflictDetectorConfig, Common
 serveThread(conflictDetectorActor, {
   environment({ descriptors }: AddressProbeThreadConfig) {
     usePermittedCapabilities()
-    const loop = createRawLoop(descriptors)
+    const loop = createPollLoop(descriptors)
     return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: createPacketPort(loop) })
   },
   log: (_, config: AddressProbeThreadConfig) => createThreadLog(config),

@@ -1,7 +1,7 @@
 import { bfdActor } from "../../actors/bfd/bfd.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createRawLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/raw-loop.ts"
 import { createDatagramPort } from "../../io/udp-socket.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
@@ -16,7 +16,7 @@ export interface BfdThreadConfig extends RealTimeThread {
 serveThread(bfdActor, {
   environment(config: BfdThreadConfig) {
     usePermittedCapabilities()
-    const loop = createRawLoop(config.descriptors)
+    const loop = createPollLoop(config.descriptors)
     return createRealEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,

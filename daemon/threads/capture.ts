@@ -1,7 +1,7 @@
 import { type FrameCaptureConfig, frameCaptureActor } from "../../actors/capture/capture.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createRawLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/raw-loop.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
@@ -14,7 +14,7 @@ export interface CaptureThreadConfig extends FrameCaptureConfig, CommonThreadCon
 serveThread(frameCaptureActor, {
   environment(config: CaptureThreadConfig) {
     usePermittedCapabilities()
-    const loop = createRawLoop(config.descriptors)
+    const loop = createPollLoop(config.descriptors)
     return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: createPacketPort(loop) })
   },
   log: (_, config: CaptureThreadConfig) => createThreadLog(config),

@@ -1,7 +1,7 @@
 import { type Layer2Config, layer2Actor } from "../../actors/layer2/layer2.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createRawLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/raw-loop.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 import { createRealTimeSwitch, type RealTimeThread } from "./real-time.ts"
@@ -15,7 +15,7 @@ export interface Layer2ThreadConfig extends Layer2Config, RealTimeThread {
 serveThread(layer2Actor, {
   environment(config: Layer2ThreadConfig) {
     usePermittedCapabilities()
-    const loop = createRawLoop(config.descriptors)
+    const loop = createPollLoop(config.descriptors)
     return createRealEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,

@@ -2,7 +2,7 @@ import { type ObserverConfig, observerActor } from "../../actors/probe/observer.
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { hostPort } from "../../io/host.ts"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createRawLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/raw-loop.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
@@ -15,7 +15,7 @@ export interface ProbeThreadConfig extends ObserverConfig, CommonThreadConfig {
 serveThread(observerActor, {
   environment(config: ProbeThreadConfig) {
     usePermittedCapabilities()
-    const loop = createRawLoop(config.descriptors)
+    const loop = createPollLoop(config.descriptors)
     return createRealEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,

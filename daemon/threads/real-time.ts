@@ -1,5 +1,5 @@
 import { ThreadPriority } from "../../io/priority.ts"
-import type { RawLoop } from "../../io/raw-loop.ts"
+import type { PollLoop } from "../../io/raw-loop.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
@@ -12,7 +12,7 @@ export const createStepDownCounter = (): SharedArrayBuffer => new SharedArrayBuf
 export const readStepDowns = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
 
 /** Returns the environment's `realTime` switch. Without CAP_SYS_NICE the thread keeps its normal priority. */
-export function createRealTimeSwitch(config: RealTimeThread, { timers }: RawLoop): (wanted: boolean) => void {
+export function createRealTimeSwitch(config: RealTimeThread, { timers }: PollLoop): (wanted: boolean) => void {
   const log = createThreadLog(config)
   const priority = new ThreadPriority(timers, ({ realTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }

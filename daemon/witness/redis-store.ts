@@ -6,7 +6,7 @@ import type {
   WitnessRequest,
   WitnessStore,
 } from "../../cluster/witness/messages.ts"
-import { claimScript } from "./script.ts"
+import { claimLuaScript } from "./script.ts"
 import type { WitnessAddress } from "./address.ts"
 
 const addressesPerScript = 64
@@ -53,7 +53,7 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
     const batches = Array.from({ length: Math.ceil(queries.length / addressesPerScript) }, async (_, i) => {
       const batch = queries.slice(i * addressesPerScript, (i + 1) * addressesPerScript)
       const { keys, args } = scriptArguments(prefix, by, batch)
-      return readAnswers(await redis.eval(claimScript, keys.length, ...keys, ...args), batch.length)
+      return readAnswers(await redis.eval(claimLuaScript, keys.length, ...keys, ...args), batch.length)
     })
     return (await Promise.all(batches)).flat()
   }
@@ -70,11 +70,11 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
 
 function scriptArguments(prefix: string, { node, macs, ttlMs }: Claimant, queries: readonly WitnessRequest[]) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
-  const wants = queries.map(({ operation }) => {
+  const operations = queries.map(({ operation }) => {
     if (operation.kind === "claim") return operation.epoch ?? 0
     return operation.kind === "watch" ? -1 : -2
   })
-  const args: (string | number)[] = [node, macs.join(" "), ttlMs, counterTtlMs, ...wants]
+  const args: (string | number)[] = [node, macs.join(" "), ttlMs, counterTtlMs, ...operations]
   return { keys, args }
 }
 

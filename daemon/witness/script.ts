@@ -5,7 +5,7 @@
  * A renewal keeps the epoch. It also keeps `since`, unless half of the TTL has passed. A lost counter resumes from the
  * epochs that the nodes send.
  */
-export const claimScript = `
+export const claimLuaScript = `
 local node, macs, ttl, counterTtl = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
 local time = redis.call('TIME')
 local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)

@@ -8,11 +8,11 @@ import {
   type Assignment,
   PoolAllocator,
   type PoolCounters,
-  type SharingTerms,
+  type SharingConstraints,
 } from "./pool-allocator.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
-import { StickyMap } from "./sticky-map.ts"
+import { TombstoneMap } from "./sticky-map.ts"
 
 /** A request from an allocation decision. Pool actors handle it in the controller, an `AllocationTable` elsewhere. */
 export type AllocationRequest = PoolRequest | { readonly kind: "release"; readonly key: ServiceKey }
@@ -20,7 +20,7 @@ export type AllocationRequest = PoolRequest | { readonly kind: "release"; readon
 /** A request to one pool. If it succeeds, the Service releases its other addresses, except those in `otherPool`. */
 export type PoolRequest = AssignOptions & {
   readonly pool: string
-  readonly terms: SharingTerms
+  readonly terms: SharingConstraints
   readonly otherPool?: string
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
@@ -57,7 +57,7 @@ export function applyGrant(
 export class AllocationTable {
   #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
   #pools: ReadonlyMap<string, Pool> = new Map()
-  #assignments = new StickyMap<ServiceKey, ServiceAssignment>()
+  #assignments = new TombstoneMap<ServiceKey, ServiceAssignment>()
 
   constructor(pools: ReadonlyMap<string, Pool>) {
     this.reconfigure(pools)
@@ -114,7 +114,7 @@ export class AllocationTable {
     const before = [...this.#assignments.values()]
     this.#allocators = new Map([...pools].map(([name, pool]) => [name, new PoolAllocator(pool)]))
     this.#pools = new Map(pools)
-    this.#assignments = new StickyMap()
+    this.#assignments = new TombstoneMap()
     for (const assignment of before)
       if ((groupByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size) this.adopt(assignment)
   }

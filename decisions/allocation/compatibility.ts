@@ -1,5 +1,5 @@
 import type { ServiceFacts } from "../../config/facts.ts"
-import { matchesAny } from "../../config/selector.ts"
+import { matchesAnySelector } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationReason, AllocationRefusal } from "./reasons.ts"
 
@@ -15,12 +15,12 @@ export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIden
   const { namespaces, serviceSelectors } = allocation
   if (namespaces.size > 0 && !namespaces.has(service.namespace))
     return { kind: "pool-incompatible", pool: name, reasons: "namespace", allocation }
-  if (serviceSelectors.length > 0 && !matchesAny(serviceSelectors, service.labels))
+  if (serviceSelectors.length > 0 && !matchesAnySelector(serviceSelectors, service.labels))
     return { kind: "pool-incompatible", pool: name, reasons: "labels", allocation }
   return undefined
 }
 
-export interface PoolTiers {
+export interface CandidatePools {
   /** Pools whose `serviceAllocation` selects the Service, by priority and then by name. */
   readonly pinned: readonly Pool[]
   /** Pools without a `serviceAllocation`, by name. */
@@ -29,7 +29,7 @@ export interface PoolTiers {
 }
 
 /** Orders the pools for automatic assignment, and gives a reason for each pool that is skipped. */
-export function rankPools(service: ServiceIdentity, pools: Pools): PoolTiers {
+export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePools {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
     const reasons = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"

@@ -9,7 +9,7 @@ import {
   type AllocationReason,
   describeAllocationReason,
   describeAllocationRefusal,
-  familyName,
+  ipFamilyNames,
   type AllocationRefusal,
   assignmentMethodText,
 } from "./reasons.ts"
@@ -96,8 +96,8 @@ function buildAssigned(service: ServiceFacts, pool: Pool, names: string, ingress
 
 const describeShortage = (pool: Pool | undefined, family: Family): string =>
   pool?.blocks.some((block) => block.family === family)
-    ? `no free ${familyName[family]} address`
-    : `no ${familyName[family]} range`
+    ? `no free ${ipFamilyNames[family]} address`
+    : `no ${ipFamilyNames[family]} range`
 
 function buildUnassigned(
   service: ServiceFacts,

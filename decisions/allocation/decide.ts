@@ -1,5 +1,5 @@
 import type { ServiceFacts } from "../../config/facts.ts"
-import { quote, quoteList } from "../../config/go-text.ts"
+import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
@@ -13,7 +13,7 @@ import {
   type DecisionContext,
   addNormalEvent,
   addWarningEvent,
-  addKnownUses,
+  addAddressInUseReasons,
 } from "./outcome.ts"
 import type { Assignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationRefusal, type AllocationRefusal } from "./reasons.ts"
@@ -23,13 +23,13 @@ import type { AllocationHints } from "./reservations.ts"
 import { findPool } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** Runs `converge` synchronously against `table`, and updates the table. */
+/** Runs `reconcileAllocation` synchronously against `table`, and updates the table. */
 export function decideAllocation(
   service: ServiceFacts,
   table: Pick<AllocationTable, "pools" | "handle">,
   hints: AllocationHints = {},
 ): AllocationVerdict {
-  const steps = converge(service, table.pools, hints)
+  const steps = reconcileAllocation(service, table.pools, hints)
   let step = steps.next()
   while (step.done !== true) step = steps.next(table.handle(step.value))
   return step.value
@@ -39,7 +39,7 @@ export function decideAllocation(
  * Decides the addresses of one Service, following the order of MetalLB's `convergeBalancer`. The Service keeps valid
  * addresses and requests missing ones. Does no I/O: the caller handles each yielded request.
  */
-export function* converge(
+export function* reconcileAllocation(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
   hints: AllocationHints,
@@ -84,15 +84,15 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
   const chosen = yield* withNewAddressChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
-    const text = `Failed to allocate IP for ${quote(service.key)}: ${describeAllocationRefusal(chosen.error)}`
+    const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeAllocationRefusal(chosen.error)}`
     if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
     return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })
-  if (chosen.value.method === "requested-addresses") addKnownUses(context, addresses)
+  if (chosen.value.method === "requested-addresses") addAddressInUseReasons(context, addresses)
   addSkippedProbes(context, addresses)
-  addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteList(addresses)}`)
+  addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
   // MetalLB adds the second address in the next reconcile. Here a single reconcile must reach the final state.
   if (canAddFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
   return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: false }
@@ -115,7 +115,7 @@ function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant)
   const ingress = grown.value.addresses
   reasons.push({ kind: "assigned", ...grown.value, method: "added-family" })
   addSkippedProbes(context, ingress.slice(1))
-  addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quote(ingress.at(-1) ?? "")}`)
+  addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteGoString(ingress.at(-1) ?? "")}`)
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 
@@ -134,10 +134,10 @@ const isTransient = ({ kind }: AllocationRefusal): boolean =>
 export function releasesAddress(before: Assignment | undefined, after: Assignment | undefined): boolean {
   if (before === undefined) return false
   if (after === undefined) return true
-  const gone = (was: readonly string[], is: readonly string[]) => was.some((text) => !is.includes(text))
+  const hasLostAny = (was: readonly string[], is: readonly string[]) => was.some((text) => !is.includes(text))
   return (
-    gone(before.addresses, after.addresses) ||
-    gone(before.terms.ports, after.terms.ports) ||
+    hasLostAny(before.addresses, after.addresses) ||
+    hasLostAny(before.terms.ports, after.terms.ports) ||
     before.terms.sharing !== after.terms.sharing ||
     before.terms.backend !== after.terms.backend
   )

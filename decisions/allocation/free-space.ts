@@ -1,13 +1,13 @@
-import { StickyMap } from "./sticky-map.ts"
+import { TombstoneMap } from "./sticky-map.ts"
 
 /**
  * The free addresses of one range, as numbers. Finds the lowest in amortized logarithmic time: a cursor marks the
  * unvisited part, and addresses released below the cursor are kept in a heap.
  */
-export class FreeSpace {
+export class FreeAddressIndex {
   readonly #last: bigint
   readonly #usable: (number: bigint) => boolean
-  readonly #taken = new StickyMap<bigint, true>()
+  readonly #taken = new TombstoneMap<bigint, true>()
   readonly #holes = new Heap()
   #next: bigint
 
@@ -38,7 +38,7 @@ export class FreeSpace {
 /** A binary heap without duplicates, smallest first. */
 class Heap {
   readonly #items: bigint[] = []
-  readonly #members = new StickyMap<bigint, true>()
+  readonly #members = new TombstoneMap<bigint, true>()
 
   min(): bigint | undefined {
     return this.#items[0]

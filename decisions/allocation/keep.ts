@@ -1,4 +1,4 @@
-import { quote, quoteList } from "../../config/go-text.ts"
+import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { type AllocationSteps, assignAddresses } from "./assign.ts"
 import { prefersDualStack, hasSameAddresses, getStackFamily } from "./families.ts"
@@ -8,19 +8,19 @@ import {
   addNormalEvent,
   getStatusAddresses,
   addWarningEvent,
-  addKnownUses,
+  addAddressInUseReasons,
 } from "./outcome.ts"
 import { describeAllocationRefusal, type IpFamilyError, type StackFamily } from "./reasons.ts"
 import { requestsOneOf, canAddFamily, parseRequestedAddresses, getRequestedPool, getRequestedPools } from "./request.ts"
 
-export type KeepResult =
+export type KeepAddressesResult =
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
   /** The Service has no address, or cannot keep it. */
   | { readonly kind: "needs" }
   | { readonly kind: "settled"; readonly conclusion: AllocationResult }
 
 /** Decides whether the Service keeps the addresses in its status. */
-export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepResult> {
+export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAddressesResult> {
   const { service, reasons } = context
   const present = getStatusAddresses(service)
   if (present.length === 0) return { kind: "needs" }
@@ -40,7 +40,7 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepRe
     wantedPool !== "" &&
     pool.split(",").some((name) => !getRequestedPools(service).includes(name))
   if (movesPool) reasons.push({ kind: "other-pool-requested", pool: wantedPool, current: pool })
-  const stays = pool !== undefined && !movesPool
+  const isUnchanged = pool !== undefined && !movesPool
   if (!requested.ok) {
     reasons.push({ kind: "request-invalid", error: requested.error })
     addWarningEvent(
@@ -48,22 +48,22 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepRe
       "LoadBalancerFailed",
       `invalid requested loadbalancer IPs: ${describeAllocationRefusal(requested.error)}`,
     )
-    if (stays) return settled({ state: "waiting", ingress: current, pool, isWaitingForRelease: false })
+    if (isUnchanged) return settled({ state: "waiting", ingress: current, pool, isWaitingForRelease: false })
     yield { kind: "release", key: service.key }
     return settled({ state: "waiting", ingress: [], isWaitingForRelease: false })
   }
-  if (!stays) return { kind: "needs" }
+  if (!isUnchanged) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
     if (!requestsOneOf(service, requested.value, current)) return { kind: "needs" }
     const kept = yield* assignAddresses(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
-    addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteList(requested.value)}`)
+    addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(requested.value)}`)
     return settled({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
   reasons.push({ kind: "kept", addresses: current, pool })
-  addKnownUses(context, current)
+  addAddressInUseReasons(context, current)
   if (canAddFamily(service, current)) return { kind: "holds", addresses: current, pool }
   return settled({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
@@ -74,12 +74,12 @@ function* readopt(context: DecisionContext, addresses: readonly Ip[]): Allocatio
   const kept = yield* assignAddresses(context, addresses)
   if (kept.ok) return kept.value.pool
   reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
-  const text = `current IP for ${quote(service.key)} not allowed by config, will attempt for new IP assignment`
+  const text = `current IP for ${quoteGoString(service.key)} not allowed by config, will attempt for new IP assignment`
   addNormalEvent(context, "ClearAssignment", `${text}: ${describeAllocationRefusal(kept.error)}`)
   return undefined
 }
 
-const settled = (conclusion: AllocationResult): KeepResult => ({ kind: "settled", conclusion })
+const settled = (conclusion: AllocationResult): KeepAddressesResult => ({ kind: "settled", conclusion })
 
 /** Returns the current addresses if they match the Service's IP families. */
 function matchFamilies(
@@ -92,7 +92,11 @@ function matchFamilies(
   if (!family.ok) {
     reasons.push({ kind: "current-family-unknown", error: family.error })
     const text = describeAllocationRefusal(family.error)
-    addWarningEvent(context, "nolbIPsIPFamily", `Failed to retrieve LBIPs IPFamily for ${quoteList(present)}: ${text}`)
+    addWarningEvent(
+      context,
+      "nolbIPsIPFamily",
+      `Failed to retrieve LBIPs IPFamily for ${quoteGoList(present)}: ${text}`,
+    )
   }
   if (wanted === undefined) return undefined
   if (family.ok && (family.value === wanted || (wanted === "dual" && prefersDualStack(service))))
@@ -104,7 +108,7 @@ function matchFamilies(
 function addUnknownFamily(context: DecisionContext, error: IpFamilyError): void {
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
-  const of = `${quoteList(clusterIPs)} ${clusterIPs[0] ?? ""}`
+  const of = `${quoteGoList(clusterIPs)} ${clusterIPs[0] ?? ""}`
   addWarningEvent(
     context,
     "noclusterIPsIPFamily",

@@ -4,7 +4,7 @@ import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 
 /** Addresses that are in use or unusable. Each value completes the sentence "192.0.2.1 is …". */
-export type KnownUses = ReadonlyMap<Ip, string>
+export type AddressesInUse = ReadonlyMap<Ip, string>
 
 function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[], description: string): void {
   for (const text of addresses) {
@@ -14,7 +14,7 @@ function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[
 }
 
 /** Finds the addresses of nodes and BGP peers, and the network and broadcast addresses of their subnets. */
-export function findConfigurationUses({ nodes, peers, pools }: ConfigurationFacts): KnownUses {
+export function findAddressesInConfiguration({ nodes, peers, pools }: ConfigurationFacts): AddressesInUse {
   const uses = new Map<Ip, string>()
   for (const { name, spec } of peers) {
     addUse(uses, [spec.peerAddress], `the address of BGPPeer ${name}`)
@@ -36,7 +36,7 @@ export function findConfigurationUses({ nodes, peers, pools }: ConfigurationFact
 }
 
 /** Finds the addresses of a Service that do not come from the controller with this class (empty for none). */
-export function findServiceUses(service: ServiceFacts, loadBalancerClass: string): KnownUses {
+export function findAddressesInServices(service: ServiceFacts, loadBalancerClass: string): AddressesInUse {
   const { key, clusterIPs, externalIPs = [], ingress } = service
   const uses = new Map<Ip, string>()
   addUse(uses, clusterIPs, `the cluster IP of Service ${key}`)

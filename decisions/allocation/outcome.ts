@@ -3,9 +3,9 @@ import type { Pool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import { needsConditionWrite, buildAddressCondition } from "./condition.ts"
-import type { SharingTerms } from "./pool-allocator.ts"
+import type { SharingConstraints } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
-import { deprecatedAnnotationPrefix, poolAnnotation, getSharingTerms } from "./request.ts"
+import { deprecatedAnnotationPrefix, poolAnnotation, getSharingConstraints } from "./request.ts"
 import type { AllocationHints } from "./reservations.ts"
 
 /** The result of an allocation decision for one Service. */
@@ -14,7 +14,7 @@ export interface AllocationOutcome extends AllocationResult {
   readonly annotations: Readonly<Record<string, string | undefined>>
   /** The desired `AddressAssigned` condition. Undefined removes it. */
   readonly condition: ServiceCondition | undefined
-  readonly events: readonly EventDraft[]
+  readonly events: readonly PendingEvent[]
   /** The Service must be updated. Events are sent only in this case. */
   readonly hasChanged: boolean
 }
@@ -37,7 +37,7 @@ export interface AllocationResult {
 }
 
 /** A Kubernetes Event without its involved object. */
-export interface EventDraft {
+export interface PendingEvent {
   readonly type: "Normal" | "Warning"
   readonly reason: string
   readonly message: string
@@ -49,11 +49,11 @@ export type AllocationVerdict = Verdict<AllocationOutcome, AllocationReason>
 /** The inputs of one decision, and the reasons and Events collected so far. */
 export interface DecisionContext {
   readonly service: ServiceFacts
-  readonly terms: SharingTerms
+  readonly terms: SharingConstraints
   readonly pools: ReadonlyMap<string, Pool>
   readonly hints: AllocationHints
   readonly reasons: AllocationReason[]
-  readonly events: EventDraft[]
+  readonly events: PendingEvent[]
 }
 
 /** Starts a decision, with no reasons or Events yet. */
@@ -64,7 +64,7 @@ export const createDecisionContext = (
 ): DecisionContext => ({
   hints,
   service,
-  terms: getSharingTerms(service),
+  terms: getSharingConstraints(service),
   pools,
   reasons: [],
   events: [],
@@ -81,7 +81,7 @@ export function addNormalEvent(context: DecisionContext, reason: string, message
 }
 
 /** Adds a reason for each of these addresses that is also in use elsewhere. */
-export function addKnownUses({ hints, reasons }: DecisionContext, addresses: readonly Ip[]): void {
+export function addAddressInUseReasons({ hints, reasons }: DecisionContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)
     if (use !== undefined) reasons.push({ kind: "address-in-use", address, use })
@@ -120,7 +120,7 @@ export function buildVerdict(
   }
 }
 
-function warningFor(reason: AllocationReason): readonly EventDraft[] {
+function warningFor(reason: AllocationReason): readonly PendingEvent[] {
   if (reason.kind === "address-in-use")
     return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
   if (reason.kind !== "not-probed" || reason.cause !== "timed-out") return []
@@ -128,7 +128,7 @@ function warningFor(reason: AllocationReason): readonly EventDraft[] {
 }
 
 /** Warns about deprecated annotations. Does so only on a change, or every reconcile would repeat the warning. */
-const deprecations = ({ annotations }: ServiceFacts, hasChanged: boolean): readonly EventDraft[] =>
+const deprecations = ({ annotations }: ServiceFacts, hasChanged: boolean): readonly PendingEvent[] =>
   Object.keys(hasChanged ? annotations : {})
     .filter((key) => key.startsWith(deprecatedAnnotationPrefix))
     .map((key) => ({

@@ -4,13 +4,13 @@ import { type Family, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../
 import { err, ok, type Result } from "../../common/result.ts"
 import { type AddressCandidate, compareCandidates, type PoolReservations } from "./address-candidate.ts"
 import { countPoolCapacity, isBuggyAddress, type AddressRange, listAssignableRanges } from "./capacity.ts"
-import { FreeSpace } from "./free-space.ts"
+import { FreeAddressIndex } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
-import { StickyMap } from "./sticky-map.ts"
+import { TombstoneMap } from "./sticky-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The properties that determine whether Services can share an address. */
-export interface SharingTerms {
+export interface SharingConstraints {
   readonly key: ServiceKey
   /** The Service's ports, such as `TCP/80`. */
   readonly ports: readonly string[]
@@ -22,7 +22,7 @@ export interface SharingTerms {
 
 /** The addresses of a Service and the terms on which it shares them. */
 export interface Assignment {
-  readonly terms: SharingTerms
+  readonly terms: SharingConstraints
   readonly addresses: readonly Ip[]
 }
 
@@ -35,7 +35,7 @@ export interface PoolCounters {
 interface AddressUsers {
   sharing: string
   backend: string
-  sharers: readonly SharingTerms[]
+  sharers: readonly SharingConstraints[]
 }
 
 /** Modifies a request to a pool. */
@@ -47,19 +47,19 @@ export interface AssignOptions {
 }
 
 interface Block extends AddressRange {
-  readonly space: FreeSpace
+  readonly space: FreeAddressIndex
 }
 
 /** Tracks and assigns the addresses of one pool. */
 export class PoolAllocator {
   readonly pool: Pool
   readonly #available: Record<Family, bigint>
-  readonly #reservations = new StickyMap<Ip, AddressCandidate>()
+  readonly #reservations = new TombstoneMap<Ip, AddressCandidate>()
   readonly #blocks: readonly Block[]
-  readonly #used = new StickyMap<Ip, AddressUsers>()
-  readonly #assignments = new StickyMap<ServiceKey, Assignment>()
+  readonly #used = new TombstoneMap<Ip, AddressUsers>()
+  readonly #assignments = new TombstoneMap<ServiceKey, Assignment>()
   /** Shareable addresses by sharing key and backend. */
-  readonly #shared = new StickyMap<string, Set<Ip>>()
+  readonly #shared = new TombstoneMap<string, Set<Ip>>()
   readonly #assigned = { ipv4: 0n, ipv6: 0n }
 
   constructor(pool: Pool) {
@@ -68,11 +68,11 @@ export class PoolAllocator {
     this.#blocks = listAssignableRanges(pool).map((block) => {
       const { first, last } = block
       const usable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggyAddress(number, block.family))
-      return { family: block.family, first, last, space: new FreeSpace(first, last, usable) }
+      return { family: block.family, first, last, space: new FreeAddressIndex(first, last, usable) }
     })
   }
 
-  get assignments(): Pick<StickyMap<ServiceKey, Assignment>, "get" | "values"> {
+  get assignments(): Pick<TombstoneMap<ServiceKey, Assignment>, "get" | "values"> {
     return this.#assignments
   }
 
@@ -91,7 +91,7 @@ export class PoolAllocator {
 
   /** Replaces the Service's addresses in this pool with exactly these. A refusal changes nothing. */
   assign(
-    terms: SharingTerms,
+    terms: SharingConstraints,
     addresses: readonly Ip[],
     { dryRun, checkNew }: AssignOptions = {},
   ): Result<readonly Ip[], AllocationRefusal> {
@@ -111,7 +111,7 @@ export class PoolAllocator {
    * reserved addresses are left, the refusal offers the best ones as `fallback`.
    */
   take(
-    terms: SharingTerms,
+    terms: SharingConstraints,
     families: readonly Family[],
     keep: readonly Ip[] = [],
     options: AssignOptions = {},
@@ -124,7 +124,7 @@ export class PoolAllocator {
     return refusal === undefined ? this.assign(terms, [...keep, ...found], options) : err(refusal)
   }
 
-  #exhausted(terms: SharingTerms, wanted: readonly Family[]): AllocationRefusal {
+  #exhausted(terms: SharingConstraints, wanted: readonly Family[]): AllocationRefusal {
     const best = { ipv4: this.#bestCandidate(terms, "ipv4"), ipv6: this.#bestCandidate(terms, "ipv6") }
     const free = (["ipv4", "ipv6"] as const).filter((family) => best[family] !== undefined)
     const fallback = wanted.flatMap((family) => best[family] ?? [])
@@ -132,7 +132,7 @@ export class PoolAllocator {
     return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
   }
 
-  #bestCandidate(terms: SharingTerms, family: Family): AddressCandidate | undefined {
+  #bestCandidate(terms: SharingConstraints, family: Family): AddressCandidate | undefined {
     const lowest = this.#lowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
     let best: AddressCandidate | undefined
@@ -183,7 +183,7 @@ export class PoolAllocator {
     return true
   }
 
-  #record(terms: SharingTerms, addresses: readonly Ip[]): void {
+  #record(terms: SharingConstraints, addresses: readonly Ip[]): void {
     this.#assignments.set(terms.key, { terms, addresses })
     for (const address of addresses) {
       const used = this.#used.get(address) ?? this.#occupy(address)
@@ -212,7 +212,11 @@ export class PoolAllocator {
   }
 
   /** Indexes an address under the sharing terms of the Service that joined it last. */
-  #reindex(address: Ip, used: AddressUsers, { sharing, backend }: Pick<SharingTerms, "sharing" | "backend">): void {
+  #reindex(
+    address: Ip,
+    used: AddressUsers,
+    { sharing, backend }: Pick<SharingConstraints, "sharing" | "backend">,
+  ): void {
     if (used.sharing !== "") {
       const terms = termsKey(used)
       const among = this.#shared.get(terms)
@@ -228,7 +232,7 @@ export class PoolAllocator {
     else among.add(address)
   }
 
-  #checkSharing(terms: SharingTerms, address: Ip): AllocationRefusal | undefined {
+  #checkSharing(terms: SharingConstraints, address: Ip): AllocationRefusal | undefined {
     const used = this.#used.get(address)
     if (used === undefined) return undefined
     const others = used.sharers.filter(({ key }) => key !== terms.key)
@@ -243,7 +247,7 @@ export class PoolAllocator {
     return undefined
   }
 
-  #lowest(terms: SharingTerms, family: Family): Ip | undefined {
+  #lowest(terms: SharingConstraints, family: Family): Ip | undefined {
     const sharable = terms.sharing === "" ? undefined : this.#shared.get(termsKey(terms))
     for (const block of this.#blocks) {
       if (block.family !== family) continue
@@ -273,5 +277,5 @@ export class PoolAllocator {
   }
 }
 
-const termsKey = ({ sharing, backend }: Pick<SharingTerms, "sharing" | "backend">): string =>
+const termsKey = ({ sharing, backend }: Pick<SharingConstraints, "sharing" | "backend">): string =>
   JSON.stringify([sharing, backend])

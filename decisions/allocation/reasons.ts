@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import { quote, quoteList } from "../../config/go-text.ts"
+import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
 import type { PoolAllocation } from "../../config/snapshot.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
@@ -111,21 +111,21 @@ export const assignmentMethodText: Readonly<Record<AssignmentMethod, string>> = 
 }
 
 /** The spelling of each family in messages, as in MetalLB. */
-export const familyName: Readonly<Record<StackFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
+export const ipFamilyNames: Readonly<Record<StackFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
 /** Describes a refusal, with MetalLB's text where it has one. */
 export function describeAllocationRefusal(refusal: AllocationRefusal): string {
   switch (refusal.kind) {
     case "not-in-a-pool":
-      return `${quoteList(refusal.addresses)} is not allowed in config`
+      return `${quoteGoList(refusal.addresses)} is not allowed in config`
     case "pool-incompatible":
       return `pool ${refusal.pool} not compatible for ip assignment: it is for ${describeAdmitted(refusal)}`
     case "sharing-conflict":
       if (refusal.reasons === "pods")
-        return `${quote(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
-      return `can't change sharing key for ${quote(refusal.service)}, address also in use by ${refusal.others.join(",")}`
+        return `${quoteGoString(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
+      return `can't change sharing key for ${quoteGoString(refusal.service)}, address also in use by ${refusal.others.join(",")}`
     case "port-in-use":
-      return `port ${refusal.port} is already in use on ${quote(refusal.address)}`
+      return `port ${refusal.port} is already in use on ${quoteGoString(refusal.address)}`
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
         return `the remaining addresses of pool ${refusal.pool} are retained or in use elsewhere`
@@ -137,25 +137,25 @@ export function describeAllocationRefusal(refusal: AllocationRefusal): string {
     case "probe-pending":
       return `waiting for a speaker to probe ${refusal.address}`
     case "pool-unknown":
-      return `unknown pool ${quote(refusal.pool)}`
+      return `unknown pool ${quoteGoString(refusal.pool)}`
     case "none-available":
       return "no available IPs"
     case "request-family":
-      return `requested loadBalancer IP(s) ${quoteList(refusal.addresses)} does not match the ipFamily of the service`
+      return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} does not match the ipFamily of the service`
     case "request-pool":
-      return `requested loadBalancer IP(s) ${quoteList(refusal.addresses)} is not compatible with requested address pool ${refusal.pool}`
+      return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} is not compatible with requested address pool ${refusal.pool}`
     case "requested-twice":
       return "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP"
     case "annotation-unreadable":
-      return `invalid metallb.io/loadBalancerIPs: ${quote(refusal.text)}`
+      return `invalid metallb.io/loadBalancerIPs: ${quoteGoString(refusal.text)}`
     case "spec-ip-unreadable":
-      return `invalid spec.loadBalancerIP ${quote(refusal.text)}`
+      return `invalid spec.loadBalancerIP ${quoteGoString(refusal.text)}`
     case "addresses-unreadable":
-      return `IPFamilyForAddresses: Invalid address ${quoteList(refusal.addresses)}`
+      return `IPFamilyForAddresses: Invalid address ${quoteGoList(refusal.addresses)}`
     case "addresses-same-family":
-      return `IPFamilyForAddresses: same address family ${quoteList(refusal.addresses)}`
+      return `IPFamilyForAddresses: same address family ${quoteGoList(refusal.addresses)}`
     case "addresses-count":
-      return `IPFamilyForAddresses: invalid ips length ${refusal.addresses.length} ${quoteList(refusal.addresses)}`
+      return `IPFamilyForAddresses: invalid ips length ${refusal.addresses.length} ${quoteGoList(refusal.addresses)}`
     default:
       return refusal satisfies never
   }
@@ -176,7 +176,7 @@ function describeAdmitted({ reasons, allocation }: Extract<AllocationRefusal, { 
 function describeExhausted(pool: string, wanted: readonly Family[], free: readonly Family[]): string {
   if (free.length === 0) return `no available IPs in pool ${pool}`
   const [only] = wanted
-  const family = wanted.length === 1 && only !== undefined ? familyName[only] : "dual"
+  const family = wanted.length === 1 && only !== undefined ? ipFamilyNames[only] : "dual"
   return `no available IPs in pool ${pool} for ${family} IPFamily`
 }
 
@@ -196,7 +196,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "request-invalid":
       return describeAllocationRefusal(reason.error)
     case "family-changed":
-      return `cannot keep ${reason.current.join(", ")} because the Service's IP family is now ${familyName[reason.wanted]}`
+      return `cannot keep ${reason.current.join(", ")} because the Service's IP family is now ${ipFamilyNames[reason.wanted]}`
     case "kept":
       return `keeps ${reason.addresses.join(", ")} (pool ${reason.pool})`
     case "not-kept":

@@ -2,7 +2,7 @@ import type { ServiceFacts } from "../../config/facts.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { prefersDualStack, getStackFamily } from "./families.ts"
-import type { SharingTerms } from "./pool-allocator.ts"
+import type { SharingConstraints } from "./pool-allocator.ts"
 import type { AddressRequestError } from "./reasons.ts"
 
 /** The annotation in which the controller records the pool of a Service. */
@@ -84,7 +84,7 @@ export const requestsOneOf = (service: ServiceFacts, requested: readonly Ip[], c
   requested.every((ip) => current.includes(ip))
 
 /** Reads the sharing key, ports and backend of a Service, as MetalLB does. */
-export function getSharingTerms(service: ServiceFacts): SharingTerms {
+export function getSharingConstraints(service: ServiceFacts): SharingConstraints {
   const selector = Object.entries(service.selector).sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     key: service.key,

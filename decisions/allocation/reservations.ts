@@ -4,7 +4,7 @@ import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ProbeStatus, Reservation, PoolReservations } from "./address-candidate.ts"
-import type { KnownUses } from "./known-uses.ts"
+import type { AddressesInUse } from "./known-uses.ts"
 import { findPool } from "./pool-index.ts"
 import { parseCurrentAddresses, getValidRequestedAddresses } from "./request.ts"
 import { RetentionTable } from "./retention-table.ts"
@@ -16,7 +16,7 @@ export interface AllocationHints {
   /** Addresses that a Service of this namespace and name had, in order of preference. */
   readonly retained?: readonly Ip[]
   /** Known uses of the retained, requested and current addresses. */
-  readonly knownUses?: KnownUses
+  readonly knownUses?: AddressesInUse
   /** `required`: wait for a probe where the pool asks for one. `timed-out`: no speaker responded. Absent in a simulation. */
   readonly probing?: "required" | "timed-out"
 }
@@ -25,7 +25,7 @@ export interface AllocationHints {
 export class Reservations {
   readonly retention: RetentionTable
   readonly #changed = new Set<Ip>()
-  readonly #usesBySource = new Map<string, KnownUses>()
+  readonly #usesBySource = new Map<string, AddressesInUse>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
   readonly #probes = new Map<Ip, ProbeStatus>()
 
@@ -34,7 +34,7 @@ export class Reservations {
   }
 
   /** Replaces the known uses from one source: a Service's key, or `configuration`. */
-  setKnownUses(source: string, uses: KnownUses | undefined): void {
+  setKnownUses(source: string, uses: AddressesInUse | undefined): void {
     const previous = this.#usesBySource.get(source)
     if (isDeepStrictEqual(previous, uses)) return
     for (const address of previous?.keys() ?? []) {

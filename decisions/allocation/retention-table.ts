@@ -1,12 +1,17 @@
 import { isDeepStrictEqual } from "node:util"
-import { type AddressRecord, type AddressRecords, formatRecord, maxRecordBytes } from "../../config/address-records.ts"
+import {
+  type AddressRecord,
+  type AddressRecords,
+  formatAddressRecord,
+  maxRecordBytes,
+} from "../../config/address-records.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Retention } from "./address-candidate.ts"
 import { pickFirstPerFamily } from "./families.ts"
 import { findPool } from "./pool-index.ts"
-import { getSharingTerms } from "./request.ts"
+import { getSharingConstraints } from "./request.ts"
 
 /**
  * How long a Service still prefers the address of a deleted pool to its replacement. When all pools are deleted one
@@ -46,7 +51,7 @@ export class RetentionTable {
     const { key } = service
     if (addresses.length === 0) return this.release(key, nowMs)
     const previous = this.#records.get(key)?.addresses ?? []
-    if (getSharingTerms(service).sharing === "")
+    if (getSharingConstraints(service).sharing === "")
       for (const address of addresses) if (!previous.includes(address)) this.#forget(address)
     const orphaned = pickFirstPerFamily(previous.filter((ip) => !addresses.includes(ip) && !findPool(pools, [ip])))
     if (orphaned.length === 0) this.#replacements.delete(key)
@@ -84,7 +89,7 @@ export class RetentionTable {
     const ageMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
     let bytes = 0
     for (const [key, record] of [...this.#records].sort(([, a], [, b]) => ageMs(a) - ageMs(b))) {
-      bytes += formatRecord(key, record).length
+      bytes += formatAddressRecord(key, record).length
       const isExpired = ageMs(record) >= this.retentionMs
       if (!isExpired && bytes <= maxRecordBytes) continue
       if (!isExpired) this.evictions++

@@ -3,7 +3,7 @@
  * deletion, which slows lookups of such a key in a large map. This class reuses the key's slot, and compacts when half
  * of the slots are empty.
  */
-export class StickyMap<K, V extends object | string | true> {
+export class TombstoneMap<K, V extends object | string | true> {
   readonly #slots = new Map<K, V | undefined>()
   #size = 0
 

@@ -1,5 +1,5 @@
 import type { Endpoint, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import { selectsAny } from "../../config/selector.ts"
+import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
@@ -64,7 +64,9 @@ export function decideBgp(
   const covering = pool.bgpAdvertisements.filter(({ nodes }) => nodes.has(me))
   if (covering.length === 0) return withhold("notOwner", { rule: "no-advertisement-covers-node" })
 
-  const advertisements = covering.filter(({ serviceSelectors }) => selectsAny(serviceSelectors, service.labels))
+  const advertisements = covering.filter(({ serviceSelectors }) =>
+    isEmptyOrMatchesAny(serviceSelectors, service.labels),
+  )
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", {
       rule: "no-advertisement-selects-service",

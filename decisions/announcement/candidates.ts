@@ -1,11 +1,11 @@
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { selectsAny } from "../../config/selector.ts"
+import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { isLinkDownFor } from "./down-links.ts"
 import { mergeInterfaces } from "./interfaces.ts"
-import type { Precedence } from "./election.ts"
+import type { ElectionPrecedence } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
 import {
   describeIneligibleReason,
@@ -44,7 +44,7 @@ export interface ElectionContext {
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpoints | undefined
   /** Ranks nodes with ready local endpoints first. Empty while a MetalLB speaker is a gossip member. */
-  readonly preferred: Pick<Precedence, "local">
+  readonly preferred: Pick<ElectionPrecedence, "local">
   /** The node that has one of the addresses as its own. Undefined while a MetalLB speaker is a gossip member. */
   readonly owner: string | undefined
   readonly policies: ActivePolicies | undefined
@@ -98,7 +98,8 @@ export function buildElectionContext(
 export const selectAdvertisements = (
   service: ServiceFacts,
   ofPool: readonly L2Advertisement[],
-): readonly L2Advertisement[] => ofPool.filter(({ serviceSelectors }) => selectsAny(serviceSelectors, service.labels))
+): readonly L2Advertisement[] =>
+  ofPool.filter(({ serviceSelectors }) => isEmptyOrMatchesAny(serviceSelectors, service.labels))
 
 const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
 

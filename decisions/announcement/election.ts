@@ -20,7 +20,7 @@ export interface RankedCandidate {
 }
 
 /** The ranking criteria that take precedence over MetalLB's score and hash. */
-export interface Precedence {
+export interface ElectionPrecedence {
   readonly local?: LocalEndpoints
   /** The epochs of the `sticky` claims, by node. */
   readonly claims?: ReadonlyMap<string, number>
@@ -35,7 +35,7 @@ export function rankCandidates(
   nodes: Iterable<string>,
   ip: Ip,
   scoreOf: (node: string) => number,
-  precedence: Precedence = {},
+  precedence: ElectionPrecedence = {},
 ): readonly RankedCandidate[] {
   return [...new Set(nodes)].map((node) => toRankedCandidate(node, ip, scoreOf(node), precedence)).sort(compareRanked)
 }
@@ -45,7 +45,7 @@ export function toRankedCandidate(
   node: string,
   ip: Ip,
   score: number,
-  { local, claims, spread }: Precedence,
+  { local, claims, spread }: ElectionPrecedence,
 ): RankedCandidate {
   const ranked: { -readonly [Field in keyof RankedCandidate]: RankedCandidate[Field] } = {
     node,

@@ -14,7 +14,7 @@ export interface CheckedNode {
  */
 export function selectCandidates(
   checked: readonly CheckedNode[],
-  unaware: ReadonlySet<string>,
+  withoutDrainSupport: ReadonlySet<string>,
   firstOf: (nodes: readonly string[]) => string | undefined,
 ): { readonly candidates: readonly string[]; readonly reasons: Layer2Reason[] } {
   const eligible = checked.flatMap(({ node, reason }) => (reason === undefined ? [node] : []))
@@ -23,20 +23,21 @@ export function selectCandidates(
       reason === undefined || node === without ? [] : [{ rule: "candidate-excluded", node, reason } as const],
     )
   const drained = new Map(checked.flatMap(({ node, reason }) => (isIgnoredByMetallb(reason) ? [[node, reason]] : [])))
-  const unawareNodes = eligible.filter((node) => unaware.has(node))
-  const first = unawareNodes.length === 0 || drained.size === 0 ? undefined : firstOf([...eligible, ...drained.keys()])
+  const incompatibleNodes = eligible.filter((node) => withoutDrainSupport.has(node))
+  const first =
+    incompatibleNodes.length === 0 || drained.size === 0 ? undefined : firstOf([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: dropped() }
-  if (unawareNodes.length === eligible.length && allowsHandOver(drainReason)) {
+  if (incompatibleNodes.length === eligible.length && allowsHandOver(drainReason)) {
     return {
       candidates: [first],
-      reasons: [...dropped(first), { rule: "drain-waits", node: first, for: unawareNodes }],
+      reasons: [...dropped(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
-  const passed = unawareNodes.map(
+  const passed = incompatibleNodes.map(
     (node): Layer2Reason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
-  return { candidates: eligible.filter((node) => !unaware.has(node)), reasons: [...dropped(), ...passed] }
+  return { candidates: eligible.filter((node) => !withoutDrainSupport.has(node)), reasons: [...dropped(), ...passed] }
 }
 
 /** Returns true for exclusions that MetalLB's speakers ignore. They do notice a shutdown, through gossip. */

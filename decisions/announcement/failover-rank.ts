@@ -11,7 +11,7 @@ import {
   filterBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { type Precedence, rankCandidates } from "./election.ts"
+import { type ElectionPrecedence, rankCandidates } from "./election.ts"
 import { mergeInterfaces } from "./interfaces.ts"
 import { getPrecedence } from "./policies.ts"
 import type { ServiceDecision } from "./service.ts"
@@ -69,8 +69,8 @@ export function computeFailoverRank(
     nodes.filter((node) => findExclusionIfAlive(node, { ...context, view: on }) === undefined)
   const fit = fitBy(view)
   const { claims, spread } = getPrecedence(election.ip, policies)
-  const laidOut: Precedence = { ...(spread && { spread }) }
-  const inOrder = (precedence: Precedence, among = fit): readonly string[] =>
+  const spreadOnly: ElectionPrecedence = { ...(spread && { spread }) }
+  const inOrder = (precedence: ElectionPrecedence, among = fit): readonly string[] =>
     rankCandidates(among, election.ip, (node) => computePreferenceScore(node, advertisements), {
       ...preferred,
       ...precedence,
@@ -78,11 +78,11 @@ export function computeFailoverRank(
   // If no speaker is dead, the election has ranked the same nodes already.
   const elected = election.candidates.map(({ node }) => node)
   const isElected = view.withoutDrainSupport === undefined && fit.length === elected.length
-  const order = isElected ? elected : inOrder({ ...laidOut, ...(claims && { claims }) })
+  const order = isElected ? elected : inOrder({ ...spreadOnly, ...(claims && { claims }) })
   const inElection = aheadIn(order, me, speakers)
   // A member behind a partition has not seen this node's `sticky` claim. Use an order that both sides can compute:
   // without the claim, and with only the first node of `spread`.
-  const withoutOwnClaim: Precedence = {
+  const withoutOwnClaim: ElectionPrecedence = {
     ...(spread && { spread: spread.slice(0, 1) }),
     ...(claims && { claims: new Map([...claims].filter(([node]) => node !== me)) }),
   }
@@ -106,7 +106,7 @@ export function computeFailoverRank(
     ...(elected.indexOf(me) > maxAliveAhead && { isDistant: true }),
     ...(limited.length > 0 && { interfacesOf: Object.fromEntries(limited) }),
     ...(aheadWithStaleGossip.length > 0 && { aheadWithStaleGossip }),
-    ...(policies?.sticky === true && { sticky: { isDefaultLeader: inOrder(laidOut)[0] === me } }),
+    ...(policies?.sticky === true && { sticky: { isDefaultLeader: inOrder(spreadOnly)[0] === me } }),
   }
 }
 

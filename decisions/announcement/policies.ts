@@ -3,8 +3,8 @@ import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Precedence } from "./election.ts"
-import type { Spread } from "./spread.ts"
+import type { ElectionPrecedence } from "./election.ts"
+import type { SpreadAssignment } from "./spread.ts"
 
 /** The inputs of election policies. They come from gossip, so they are the same for all members. */
 export type ElectionFacts =
@@ -13,7 +13,7 @@ export type ElectionFacts =
       readonly subnets: ReadonlyMap<string, NodeSubnets>
       /** The `sticky` claims by `hashAddress`: for each claiming node, the epoch of its claim. */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: Spread
+      readonly spread: SpreadAssignment
     }
   /** A speaker does not support policies, or fast fail-over is off. MetalLB's order applies. */
   | { readonly kind: "off"; readonly reason: string }
@@ -21,7 +21,7 @@ export type ElectionFacts =
 /** The subnets that a speaker publishes by gossip. `interface` is the `interfaceTag` of the interface's name. */
 export interface NodeSubnets {
   /** True if the node has more subnets than fit into its metadata. */
-  readonly more: boolean
+  readonly isTruncated: boolean
   readonly list: readonly { readonly interface: number; readonly prefix: Prefix }[]
 }
 
@@ -77,7 +77,7 @@ export function resolvePolicies(
 }
 
 /** Returns the claims and the `spread` order that apply to an address. */
-export function getPrecedence(ip: Ip, policies: ActivePolicies | undefined): Precedence {
+export function getPrecedence(ip: Ip, policies: ActivePolicies | undefined): ElectionPrecedence {
   if (policies === undefined) return {}
   const { facts } = policies
   const claims = policies.sticky ? facts.claims.get(hashAddress(ip)) : undefined
@@ -110,7 +110,7 @@ export function findSubnetMismatch(
   const subnets = policies.facts.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
   // The node's list of subnets is truncated. Keep it as a candidate, or the address might have none.
-  if (subnets.more) return undefined
+  if (subnets.isTruncated) return undefined
   const tags = interfaces === "all" ? undefined : new Set(interfaces.map(hashInterfaceName))
   const outside = ips.find(
     (ip) => !subnets.list.some((subnet) => (tags?.has(subnet.interface) ?? true) && prefixContains(subnet.prefix, ip)),
@@ -119,7 +119,7 @@ export function findSubnetMismatch(
 }
 
 /** Builds the election facts from the metadata of all members. */
-export function buildElectionFacts(metas: ReadonlyMap<string, NodeMeta>, spread: Spread): ElectionFacts {
+export function buildElectionFacts(metas: ReadonlyMap<string, NodeMeta>, spread: SpreadAssignment): ElectionFacts {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
   for (const [node, meta] of metas) {
@@ -133,7 +133,7 @@ export function buildElectionFacts(metas: ReadonlyMap<string, NodeMeta>, spread:
       const prefix = parsePrefix(text)
       return prefix === undefined ? [] : [{ interface: tag, prefix }]
     })
-    subnets.set(node, { more: !meta.subnets.complete, list })
+    subnets.set(node, { isTruncated: !meta.subnets.complete, list })
   }
   return { kind: "on", subnets, claims, spread }
 }

@@ -1,4 +1,4 @@
-import { selectsAny } from "../../config/selector.ts"
+import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { Pool, Snapshot } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
@@ -30,7 +30,9 @@ export function findServicePool(
   const layer2 = parts
     .map(({ ip, pool }) => ({
       ip,
-      advertisements: pool.l2Advertisements.filter(({ serviceSelectors }) => selectsAny(serviceSelectors, labels)),
+      advertisements: pool.l2Advertisements.filter(({ serviceSelectors }) =>
+        isEmptyOrMatchesAny(serviceSelectors, labels),
+      ),
     }))
     .filter(({ advertisements }) => advertisements.length > 0)
   // One node announces both addresses, so both pools must allow it.

@@ -17,7 +17,7 @@ import { maxDeadAhead, maxAliveAhead } from "./failover-rank.ts"
  * The few nodes of a large cluster that decide an election. An election among them has the same leader and the same
  * standbys as one among all nodes, so a speaker keeps only them, and ignores changes of nodes that rank behind them.
  */
-export interface Shortlist {
+export interface ElectionShortlist {
   /** Sorted by name. Includes this node. */
   readonly nodes: readonly string[]
   /** The lowest-ranked candidate on the list. Absent if all candidates are listed. */
@@ -39,7 +39,7 @@ const maxUnabridgedNodes = 8
  * Returns the shortlist for a Service, at the cost of one hash per speaker. Returns undefined if all nodes have to be
  * considered: in a small cluster, and during a drain with MetalLB speakers (see `electorate.ts`).
  */
-export function buildShortlist(input: ElectionInput): Shortlist | undefined {
+export function buildShortlist(input: ElectionInput): ElectionShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = contextOf(input)
@@ -65,7 +65,7 @@ export function buildShortlist(input: ElectionInput): Shortlist | undefined {
 }
 
 /** Returns true if `node`, which has changed and is not on the shortlist, belongs on it now. `input` has the new view. */
-export function entersShortlist(node: string, { cutoff }: Shortlist, input: ElectionInput): boolean {
+export function entersShortlist(node: string, { cutoff }: ElectionShortlist, input: ElectionInput): boolean {
   const context = contextOf(input)
   if (context === undefined || !isBefore(rankedIn(context, node), cutoff)) return false
   const reason = findExclusionIfAlive(node, context)

@@ -11,7 +11,7 @@ export interface SpreadEntry {
 }
 
 /** The distribution of the addresses with the policy `spread`. */
-export interface Spread {
+export interface SpreadAssignment {
   /** The preferred nodes of each address: its leader when all nodes are up, its current leader, and the successor. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** How many of the addresses each node has now. */
@@ -19,7 +19,7 @@ export interface Spread {
 }
 
 /** The distribution if no address has the policy `spread`. */
-export const noSpread: Spread = { orders: new Map(), shares: new Map() }
+export const noSpread: SpreadAssignment = { orders: new Map(), shares: new Map() }
 
 type Loads = Map<string, number>
 
@@ -32,7 +32,7 @@ type Loads = Map<string, number>
  * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
  * the same nodes, the counts of two nodes differ by at most one.
  */
-export function distributeAddresses(entries: readonly SpreadEntry[]): Spread {
+export function distributeAddresses(entries: readonly SpreadEntry[]): SpreadAssignment {
   const places = new Map<Ip, string>()
   layOut(entries, ({ fit }) => fit, new Map(), places)
 

@@ -6,7 +6,7 @@ import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
 import { findIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
-import { type ElectionInput, entersShortlist, hasSpeaker, type Shortlist } from "./shortlist.ts"
+import { type ElectionInput, entersShortlist, hasSpeaker, type ElectionShortlist } from "./shortlist.ts"
 
 /** The differences between two `ClusterView`s that can affect a decision. */
 export interface ViewChange {
@@ -47,7 +47,7 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
 /** Returns true if a Service has to be decided again. `ips` and `shortlist` are from its last decision; `input` has the new view. */
 export function isAffected(
   { nodes, promoted, addressTags }: ViewChange,
-  { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: Shortlist | undefined },
+  { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: ElectionShortlist | undefined },
   input: ElectionInput,
 ): boolean {
   const { service, endpoints, shared } = input
@@ -106,7 +106,7 @@ function nodeReader(view: ClusterView) {
 }
 
 const subnetsText = (subnets: NodeSubnets | undefined): string | undefined =>
-  subnets && [subnets.more, ...subnets.list.map((subnet) => `${subnet.interface}=${subnet.prefix.text}`)].join()
+  subnets && [subnets.isTruncated, ...subnets.list.map((subnet) => `${subnet.interface}=${subnet.prefix.text}`)].join()
 
 /** Lists each advertisement once, even if it selects many pools. */
 function advertisementsIn({ pools }: Snapshot) {

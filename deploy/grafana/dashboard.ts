@@ -22,7 +22,7 @@ const metric = /\b(?:troupe|metallb|process|nodejs|workqueue|controller_runtime|
 /** Adds the dashboard's cluster and instance variables as label matchers to each metric of a query. */
 export function applyDashboardVariables(
   expr: string,
-  { ofCluster = false }: Pick<PanelSpec, "ofCluster"> = {},
+  { isClusterWide: ofCluster = false }: Pick<PanelSpec, "isClusterWide"> = {},
 ): string {
   const labels = ofCluster ? 'cluster=~"$cluster"' : 'cluster=~"$cluster", instance=~"$instance"'
   return expr.replaceAll(metric, (name) => `${name}{${labels}}`).replaceAll("}{", ", ")
@@ -30,7 +30,7 @@ export function applyDashboardVariables(
 
 /** Builds the Grafana dashboard model. */
 export function buildDashboard(): Dashboard {
-  const made = new DashboardBuilder("Troupe")
+  const builder = new DashboardBuilder("Troupe")
     .uid("troupe")
     .description("Announced addresses, pool usage and BGP session states")
     .tags(["kubernetes", "load balancer"])
@@ -40,10 +40,10 @@ export function buildDashboard(): Dashboard {
     .withVariable(variable("cluster", "Cluster"))
     .withVariable(variable("instance", "Node or Pod"))
   for (const { title, panels } of dashboardRows) {
-    made.withRow(new RowBuilder(title))
-    for (const panel of panels) made.withPanel(panelOf(panel))
+    builder.withRow(new RowBuilder(title))
+    for (const panel of panels) builder.withPanel(panelOf(panel))
   }
-  return made.build()
+  return builder.build()
 }
 
 /** Builds a variable whose "All" value also matches series without the label. */

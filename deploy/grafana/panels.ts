@@ -18,7 +18,7 @@ export interface PanelSpec {
   /** Grafana's name of the unit. */
   readonly unit?: string
   /** True for a cluster-wide panel that ignores the instance variable. */
-  readonly ofCluster?: boolean
+  readonly isClusterWide?: boolean
   /** From this value on the number is red. */
   readonly redFrom?: number
   /** Below this value the number is red. */
@@ -47,7 +47,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         description: "LoadBalancer Services to which the controller has assigned addresses.",
         shows: "now",
         queries: one('sum by () (troupe_services{state="assigned"})', "assigned"),
-        ofCluster: true,
+        isClusterWide: true,
         emptyText: "No controller metrics",
       },
       {
@@ -55,7 +55,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         description: "Healthy: 0. `troupe diagnose` shows why a Service is pending.",
         shows: "now",
         queries: one('sum by () (troupe_services{state="waiting"})', "waiting"),
-        ofCluster: true,
+        isClusterWide: true,
         redFrom: 1,
         emptyText: "No controller metrics",
       },
@@ -68,7 +68,7 @@ export const dashboardRows: readonly DashboardRow[] = [
           "count by () (troupe_assigned_address unless on (ip) metallb_speaker_announced) or 0 * count by () (troupe_services)",
           "addresses",
         ),
-        ofCluster: true,
+        isClusterWide: true,
         redFrom: 1,
         emptyText: "No controller metrics",
       },
@@ -79,7 +79,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         queries: one("100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total", "{{pool}}"),
         unit: "percent",
         redFrom: 95,
-        ofCluster: true,
+        isClusterWide: true,
         emptyText: "No pools reported",
         width: 16,
       },

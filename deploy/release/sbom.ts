@@ -14,15 +14,15 @@ interface Bom {
  */
 export function buildSbom(project: string, debian: readonly LayerFile[]): string {
   const npm = ["sbom", "--omit=dev", "--package-lock-only", "--sbom-format=cyclonedx"]
-  const made = JSON.parse(
+  const sbom = JSON.parse(
     execFileSync("npm", npm, { cwd: project, encoding: "utf8", maxBuffer: 64 * 1024 * 1024 }),
   ) as Bom
-  const { timestamp: _, ...metadata } = made.metadata as { readonly timestamp?: string }
-  const components = [...made.components, ...debian.flatMap(debianComponent)]
+  const { timestamp: _, ...metadata } = sbom.metadata as { readonly timestamp?: string }
+  const components = [...sbom.components, ...debian.flatMap(debianComponent)]
   const serial = createHash("sha256").update(JSON.stringify(components)).digest("hex")
   // A version 8 UUID (RFC 9562 §5.8).
   const uuid = `${serial.slice(0, 8)}-${serial.slice(8, 12)}-8${serial.slice(13, 16)}-8${serial.slice(17, 20)}-${serial.slice(20, 32)}`
-  return `${JSON.stringify({ ...made, serialNumber: `urn:uuid:${uuid}`, metadata, components }, null, 2)}\n`
+  return `${JSON.stringify({ ...sbom, serialNumber: `urn:uuid:${uuid}`, metadata, components }, null, 2)}\n`
 }
 
 /** Converts a dpkg record in the image to an SBOM component. Other files yield none. */

@@ -19,7 +19,7 @@ import { isInstalled } from "../../lab/run.ts"
 import { until } from "../../lab/wait.ts"
 import type { ApiCall } from "../roles.ts"
 import { buildAuditArguments, readAuditedCalls } from "./audit.ts"
-import { getProgramPath, programsMissing } from "./build.ts"
+import { getProgramPath, missingProgramsReason } from "./build.ts"
 
 /** Paths of etcd and kube-apiserver. The latter may have to be built first. */
 export interface ApiServerBinaries {
@@ -40,7 +40,7 @@ export async function findApiServerBinaries(): Promise<ApiServerBinaries | strin
       : `needs etcd and kube-apiserver in KUBEBUILDER_ASSETS (${assets})`
   }
   if (!(await isInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
-  const reason = programsMissing()
+  const reason = missingProgramsReason()
   return reason === undefined
     ? { etcd: "etcd", kubeApiServer: () => getProgramPath("kube-apiserver") }
     : `${reason}, or KUBEBUILDER_ASSETS`

@@ -40,8 +40,8 @@ export const kubernetesPrograms = defineGoPrograms({
   },
 })
 
-export const programsMissing = kubernetesPrograms.missing
-export const programsBuilt = kubernetesPrograms.built
+export const missingProgramsReason = kubernetesPrograms.missing
+export const areProgramsBuilt = kubernetesPrograms.built
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */
 export const getProgramPath = async (name: ProgramName): Promise<string> =>
   path.join(await kubernetesPrograms.directory(), name)

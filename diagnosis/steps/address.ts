@@ -1,12 +1,12 @@
 import {
   type AllocationReason,
   describeAllocationReason,
-  familyName,
+  ipFamilyNames,
   type AllocationRefusal,
 } from "../../decisions/allocation/reasons.ts"
 import { getRequestedPool } from "../../decisions/allocation/request.ts"
 import { quoteText } from "../../common/plain-text.ts"
-import type { Finding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
 import { failedCheck, passedCheck } from "../checks.ts"
@@ -59,7 +59,7 @@ function checkOwner({ nodes, pool, announced, installNamespace }: DiagnosisInput
 
 const effect = "has no address"
 
-function noValidPools({ installNamespace }: DiagnosisInput, errors: readonly string[]): Finding {
+function noValidPools({ installNamespace }: DiagnosisInput, errors: readonly string[]): DiagnosisFinding {
   return {
     cause: "pools-invalid",
     effect,
@@ -70,7 +70,7 @@ function noValidPools({ installNamespace }: DiagnosisInput, errors: readonly str
   }
 }
 
-function notWritten({ installNamespace, controller }: DiagnosisInput, wanted: readonly string[]): Finding {
+function notWritten({ installNamespace, controller }: DiagnosisInput, wanted: readonly string[]): DiagnosisFinding {
   const measured = `${formatList(wanted)} is available but has not been assigned`
   if (controller === "does-not-run")
     return {
@@ -98,12 +98,12 @@ function notWritten({ installNamespace, controller }: DiagnosisInput, wanted: re
   }
 }
 
-type Explanation = Omit<Finding, "effect" | "measured">
+type Explanation = Omit<DiagnosisFinding, "effect" | "measured">
 
-function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationReason[]): Finding {
+function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationReason[]): DiagnosisFinding {
   const last = reasons.findLast(({ kind }) => kind !== "pool-skipped")
   const explanation = last === undefined ? undefined : explainReason(input, last, reasons)
-  const passedOver = reasons.filter((reason) => reason.kind === "pool-skipped")
+  const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
   const named = getRequestedPool(input.service) !== ""
   return {
     ...(explanation ?? {
@@ -114,7 +114,7 @@ function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationRe
     }),
     effect,
     measured: last === undefined ? "no address was assigned" : describeAllocationReason(last),
-    evidence: named ? [] : [...new Set(passedOver.map(describeAllocationReason))].slice(0, 8),
+    evidence: named ? [] : [...new Set(skipped.map(describeAllocationReason))].slice(0, 8),
   }
 }
 
@@ -297,7 +297,7 @@ function exhausted(
   const run = `kubectl -n ${installNamespace} edit ipaddresspool ${names[0] ?? ""}`
   if (full.length > 0)
     return { cause: "pool-full", reasons: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }
-  const families = deduplicate(lacking.flatMap((one) => one.families.map((family) => familyName[family])))
+  const families = deduplicate(lacking.flatMap((one) => one.families.map((family) => ipFamilyNames[family])))
   return {
     cause: "pool-lacks-family",
     reasons:

@@ -1,20 +1,20 @@
-import type { Finding } from "../diagnosis.ts"
+import type { DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../first-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedReply } from "../observations.ts"
 import { getObservation } from "../checks.ts"
 import { listNodeInterfaces } from "../subnets.ts"
 import { formatList, formatSysctlName, deduplicate } from "../words.ts"
-import type { Resolution } from "./unanswered.ts"
+import type { ResolutionAttempt } from "./unanswered.ts"
 
-type Conflict = Omit<Finding, "effect" | "measured">
+type Conflict = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** Finds a host other than the announcing node that answers ARP or NDP for the address. */
 export function findAddressConflict(
   input: DiagnosisInput,
   leader: string,
-  resolutions: readonly Resolution[],
-): Finding | undefined {
+  resolutions: readonly ResolutionAttempt[],
+): DiagnosisFinding | undefined {
   const nodeOf = ({ mac, node }: ObservedReply) =>
     [leader, ...input.speakers].find((name) => listNodeInterfaces(input, name).some((link) => link.mac === mac)) ?? node
   const replies = resolutions.flatMap(({ address, byBroadcast }) =>

@@ -1,4 +1,4 @@
-import type { Finding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedEndpoint } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
@@ -43,7 +43,12 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
   })
 }
 
-function endpointFailure(input: DiagnosisInput, from: string, port: number, all: readonly ObservedEndpoint[]): Finding {
+function endpointFailure(
+  input: DiagnosisInput,
+  from: string,
+  port: number,
+  all: readonly ObservedEndpoint[],
+): DiagnosisFinding {
   const { namespace } = input.service
   const bad = all.filter(({ outcome }) => outcome !== "accepted")
   const names = deduplicate(

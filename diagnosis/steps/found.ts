@@ -10,7 +10,7 @@ import { listServiceAddresses, formatList, deduplicate, usesProtocol } from "../
 import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
 import { explainNoLayer2 } from "./unannounced/layer2.ts"
-import { explainReportedLoss, type Resolution, explainUnansweredRequests } from "./unanswered.ts"
+import { explainReportedLoss, type ResolutionAttempt, explainUnansweredRequests } from "./unanswered.ts"
 
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
 export function checkResolution(input: DiagnosisInput, { leader, resolvers }: ProbePlan): readonly ServiceCheck[] {
@@ -29,13 +29,13 @@ export function checkResolution(input: DiagnosisInput, { leader, resolvers }: Pr
   })
 }
 
-const isAnswered = ({ byBroadcast }: Resolution): boolean => byBroadcast.replies.length > 0
+const isAnswered = ({ byBroadcast }: ResolutionAttempt): boolean => byBroadcast.replies.length > 0
 
 function checkLayer2(
   input: DiagnosisInput,
   node: string,
   address: string,
-  all: readonly Resolution[],
+  all: readonly ResolutionAttempt[],
 ): readonly ServiceCheck[] {
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
@@ -100,7 +100,7 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
 }
 
 /** Hosts in the subnet of an address resolve it directly and never use a BGP route. */
-function checkBgpOnly(input: DiagnosisInput, resolution: Resolution): readonly ServiceCheck[] {
+function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): readonly ServiceCheck[] {
   const { address, node } = resolution
   const subnet = findSubnet(
     address,

@@ -1,5 +1,5 @@
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
-import type { Finding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
+import type { DiagnosisFinding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { PortObservation, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
@@ -129,7 +129,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   return untestableCheck(subject, `connections ${place}`, `${path.name} routed each probe back to its sender`)
 }
 
-function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Finding {
+function portFailure(input: DiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
   const { address, protocol, port, from, outcome, unreachable } = probe
   const { namespace, name: service } = input.service
   const [name, place] = [formatPorts([probe]), placeOf(path)]
@@ -203,7 +203,7 @@ function findSegmentProblem(
   input: DiagnosisInput,
   { name: node, probes }: Path,
   probe: Probe,
-): Omit<Finding, "effect" | "measured"> | undefined {
+): Omit<DiagnosisFinding, "effect" | "measured"> | undefined {
   const { address, mac, source = "" } = probe
   const nameOf = (one: string) => listNodeInterfaces(input, node).find((link) => link.mac === one)?.name ?? one
   const working = deduplicate(

@@ -1,15 +1,19 @@
 import { ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import type { Finding } from "../diagnosis.ts"
+import type { DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedInterface } from "../observations.ts"
 import { findAttachedInterfaces, listNodeInterfaces, findSubnet } from "../subnets.ts"
 import { formatList, describeSilentAddresses } from "../words.ts"
 
-type InterfaceProblem = Omit<Finding, "effect" | "measured">
+type InterfaceProblem = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** Finds a reason in the announcing node's own interfaces why clients cannot resolve the address. */
-export function findInterfaceProblem(input: DiagnosisInput, node: string, address: string): Finding | undefined {
+export function findInterfaceProblem(
+  input: DiagnosisInput,
+  node: string,
+  address: string,
+): DiagnosisFinding | undefined {
   const found = broadcastAddress(input, node, address) ?? unusableInterface(input, node, address)
   return found && { ...found, effect: describeSilentAddresses([address]), measured: found.reasons }
 }

@@ -1,6 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { type DiagnosedClient, selectClient } from "../client.ts"
-import type { Finding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
@@ -138,7 +138,7 @@ function reversePathFilter(
   { interface: name }: IngressInterface,
   route: SourceRoute,
   source: string,
-): Omit<Finding, "effect"> {
+): Omit<DiagnosisFinding, "effect"> {
   // Do not suggest replacing the default route, which other traffic needs.
   const prefix = route.prefix.endsWith("/0") ? "CLIENT-NETWORK" : route.prefix
   return {

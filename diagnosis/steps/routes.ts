@@ -1,5 +1,5 @@
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
-import type { Finding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { RouterObservation } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
@@ -61,7 +61,7 @@ export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly Se
   return [...missing, ...checks]
 }
 
-function noRoute({ address, peer, router, unreachable }: RouterObservation): Finding {
+function noRoute({ address, peer, router, unreachable }: RouterObservation): DiagnosisFinding {
   const isCertain = unreachable?.by === router && unreachable.reason === icmpReasons.noRoute
   return {
     cause: "router-has-no-route",

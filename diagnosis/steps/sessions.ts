@@ -1,21 +1,21 @@
 import { formatElapsed } from "../../common/elapsed.ts"
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
-import type { Advice, Finding } from "../diagnosis.ts"
+import type { Advice, DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput, NodeSession } from "../input.ts"
 import { getObservation } from "../checks.ts"
 import {
   classifyLastAttempt,
   classifyNotification,
-  type ErrorCause,
+  type SessionErrorCause,
   type SessionCause,
   describeMissingSession,
 } from "../session-error.ts"
 import { listServiceAddresses, pluralize, describeSilentAddresses } from "../words.ts"
 
-type SessionFinding = SessionCause & Partial<Pick<Finding, "evidence" | "candidates" | "fix" | "commands">>
+type SessionFinding = SessionCause & Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
 /** Explains why none of the BGP sessions for the Service's routes is established. Examines only `first`. */
-export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): Finding {
+export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
   const probed = getObservation(input, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)
   const session = { ...first, ...probed }
@@ -46,7 +46,7 @@ export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): 
 }
 
 /** Builds the finding from the Service's condition, for a user who may not read the state of BGP sessions. */
-export const explainCondition = (input: DiagnosisInput, line: string): Finding => ({
+export const explainCondition = (input: DiagnosisInput, line: string): DiagnosisFinding => ({
   cause: "bgp-session-down",
   certainty: "probable",
   effect: describeSilentAddresses(listServiceAddresses(input)),
@@ -64,7 +64,7 @@ function passwordChange({ node, peer, passwordChangedMs, lostMs }: NodeSession, 
   return [`The password for ${peer} changed on ${node} ${formatElapsed(nowMs - passwordChangedMs)} ago${then}.`]
 }
 
-const adviceFor = (run: string): Record<ErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
+const adviceFor = (run: string): Record<SessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
   "bgp-wrong-as": { fix: [{ text: "Set myASN to the router's remote AS, and peerASN to its local AS", run }] },
   "bgp-shut-down-by-router": { fix: [{ text: "Enable the neighbor on the router" }] },
   "bgp-refused-by-router": {

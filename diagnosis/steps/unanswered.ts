@@ -1,4 +1,4 @@
-import type { Advice, Finding } from "../diagnosis.ts"
+import type { Advice, DiagnosisFinding } from "../diagnosis.ts"
 import {
   summarizeSilentLeader,
   getNeighborProtocol,
@@ -12,17 +12,17 @@ import { findAttachedInterfaces } from "../subnets.ts"
 import { formatList, pluralize, describeSilentAddresses, deduplicate } from "../words.ts"
 
 /** One node's attempt to resolve one address on one interface. */
-export type Resolution = ResolutionObservation & { readonly node: string }
+export type ResolutionAttempt = ResolutionObservation & { readonly node: string }
 
-type Loss = Omit<Finding, "measured">
+type Loss = Omit<DiagnosisFinding, "measured">
 
 /** Finds out why the announcing node did not answer these attempts. */
 export function explainUnansweredRequests(
   input: DiagnosisInput,
   leader: string,
   address: string,
-  attempts: readonly Resolution[],
-): Finding {
+  attempts: readonly ResolutionAttempt[],
+): DiagnosisFinding {
   const [protocol, effect] = [getNeighborProtocol(address), describeSilentAddresses([address])]
   const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
   const links = formatList(deduplicate(attempts.map((one) => one.interface)))
@@ -79,7 +79,7 @@ function wrongSegment(
   input: DiagnosisInput,
   leader: string,
   address: string,
-  attempts: readonly Resolution[],
+  attempts: readonly ResolutionAttempt[],
 ): Omit<Loss, "effect"> | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
   const attached = findAttachedInterfaces(input, leader, address).map(({ name }) => name)
@@ -100,7 +100,12 @@ function wrongSegment(
 }
 
 /** Turns the reason of the Service's Reachable condition into a finding. No probe has confirmed it. */
-export function explainReportedLoss(input: DiagnosisInput, leader: string, address: string, reason: string): Finding {
+export function explainReportedLoss(
+  input: DiagnosisInput,
+  leader: string,
+  address: string,
+  reason: string,
+): DiagnosisFinding {
   const all = losses(input, leader, address)
   const loss = Object.entries(all).find(([name]) => name === reason)?.[1] ?? all.NoReply
   return { ...loss, certainty: "probable", measured: `a standby node reports that it gets no reply from ${leader}` }

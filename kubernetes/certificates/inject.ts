@@ -75,9 +75,9 @@ export async function injectCaBundle(
   const { resource } = collection
   const path = `${collection.path}/${name}`
   // A CRD's schema may contain int64 values that must survive the round trip.
-  const got = await cluster.request({ verb: "get", path, resource, exact: true, signal })
-  if (!got.ok) return isNotFound(got.error) ? ok("missing") : got
-  const object = getObjectAt(got.value)
+  const fetched = await cluster.request({ verb: "get", path, resource, exact: true, signal })
+  if (!fetched.ok) return isNotFound(fetched.error) ? ok("missing") : fetched
+  const object = getObjectAt(fetched.value)
   const wanted = withBundle(object, Buffer.from(caCert).toString("base64"))
   if (wanted === undefined) return ok("no-webhook")
   if (isDeepStrictEqual(object, wanted)) return ok("unchanged")

@@ -2,10 +2,10 @@ import { text } from "node:stream/consumers"
 import { SecretText } from "../../config/secret-text.ts"
 import type { KeyPair } from "./certificates.ts"
 import { issueCertificates, issueSelfSigned, issueServerCertificate } from "./issue.ts"
-import type { IssuedCertificates, CertificateOrder, PemKeyPair } from "./order.ts"
+import type { IssuedCertificates, CertificateRequest, PemKeyPair } from "./order.ts"
 
 // Reads one certificate request from standard input, writes the certificates to standard output, and exits.
-const order = JSON.parse(await text(process.stdin)) as CertificateOrder
+const order = JSON.parse(await text(process.stdin)) as CertificateRequest
 const plain = ({ cert, key }: KeyPair): PemKeyPair => ({ cert, key: key.reveal() })
 
 async function fulfil(): Promise<IssuedCertificates> {

@@ -11,7 +11,7 @@ export interface PemKeyPair {
   readonly key: string
 }
 
-export type CertificateOrder =
+export type CertificateRequest =
   | { readonly kind: "ca-and-server"; readonly dnsName: string; readonly nowMs: number }
   | { readonly kind: "server"; readonly ca: PemKeyPair; readonly dnsName: string; readonly nowMs: number }
   | { readonly kind: "self-signed"; readonly nowMs: number }
@@ -55,7 +55,7 @@ const timeoutMs = 60_000
 const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta.url)}`, import.meta.url))
 
 /** Uses a child process, because the X.509 library blocks for 0.25 s while loading, keeps 45 MB, and is rarely needed. */
-async function runIssuer(order: CertificateOrder): Promise<IssuedCertificates> {
+async function runIssuer(order: CertificateRequest): Promise<IssuedCertificates> {
   const child = spawn(process.execPath, [program], { stdio: ["pipe", "pipe", "ignore"], timeout: timeoutMs })
   const ended = new Promise<number | null>((resolve, reject) => {
     child.once("error", reject)

@@ -1,6 +1,6 @@
 import type { Cluster } from "../client/cluster.ts"
 import { secretCollection } from "../client/collections.ts"
-import { startFeed } from "../client/feed.ts"
+import { startInformer } from "../client/informer.ts"
 import { type JsonObject, getObjectAt } from "../client/json.ts"
 import type { ClientLog } from "../client/log.ts"
 import {
@@ -46,11 +46,11 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
   const lastOutcomes = new Map<CaBundleTarget, string>()
 
   const reconciler = startReconciler({ description: "webhook certificates", workers: 1, reconcile, log, time })
-  const mine = { ...secretCollection(namespace), fieldSelector: `metadata.name=${secretName}` }
-  const feeds = [mine, ...caBundleTargets.map(({ collection }) => collection)].map((collection) => {
-    const feed = startFeed({ cluster, collection, keep: resourceVersionOf, log, time })
-    feed.listen({ changed: () => reconciler.add(queueKey) })
-    return feed
+  const own = { ...secretCollection(namespace), fieldSelector: `metadata.name=${secretName}` }
+  const informers = [own, ...caBundleTargets.map(({ collection }) => collection)].map((collection) => {
+    const informer = startInformer({ cluster, collection, keep: resourceVersionOf, log, time })
+    informer.listen({ changed: () => reconciler.add(queueKey) })
+    return informer
   })
   reconciler.add(queueKey)
 
@@ -92,7 +92,7 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
   return {
     counts: () => reconciler.counts(),
     async stop() {
-      await Promise.all([reconciler.stop(), ...feeds.map((feed) => feed.stop())])
+      await Promise.all([reconciler.stop(), ...informers.map((informer) => informer.stop())])
     },
   }
 }

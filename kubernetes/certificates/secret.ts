@@ -33,10 +33,10 @@ export async function ensureCertificates(
   signal: AbortSignal,
 ): Promise<Result<StoredCertificates, ApiFailure>> {
   const collection = `/api/v1/namespaces/${namespace}/secrets`
-  const got = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
-  const missing = !got.ok && isNotFound(got.error)
-  if (!got.ok && !missing) return got
-  const secret = got.ok ? getObjectAt(got.value) : undefined
+  const fetched = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
+  const missing = !fetched.ok && isNotFound(fetched.error)
+  if (!fetched.ok && !missing) return fetched
+  const secret = fetched.ok ? getObjectAt(fetched.value) : undefined
   const pems = pemsOf(secret)
   const verdict = checkCertificates(pems, dnsName, nowMs)
   const present = certificatesOf(pems)

@@ -32,10 +32,10 @@ const serverUse = "1.3.6.1.5.5.7.3.1"
 /** Decides whether the certificates are valid for `dnsName`. Never throws. */
 export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs: number): CertificateVerdict {
   const ca = read(pems, "ca.crt", "ca.key", nowMs)
-  const aboutCa = [...ca.reasons]
+  const caReasons = [...ca.reasons]
   // An issuer must have the CA flag (RFC 5280 §4.2.1.9).
-  if (ca.certificate?.ca === false) aboutCa.push({ kind: "no-ca" })
-  if (aboutCa.length > 0) return { decision: "renew-all", reasons: aboutCa }
+  if (ca.certificate?.ca === false) caReasons.push({ kind: "no-ca" })
+  if (caReasons.length > 0) return { decision: "renew-all", reasons: caReasons }
 
   const server = read(pems, "tls.crt", "tls.key", nowMs)
   const reasons = [...server.reasons]

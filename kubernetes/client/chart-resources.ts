@@ -8,7 +8,7 @@ import { type Collection, secretCollection } from "./collections.ts"
 import { configurationCollections } from "./facts/configuration.ts"
 import { toResourceFacts } from "./facts/resource.ts"
 import type { ApiFailure } from "./failure.ts"
-import { type Feed, startFeed } from "./feed.ts"
+import { type Informer, startInformer } from "./informer.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, parseJson, asString } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
@@ -45,10 +45,10 @@ const leaderPollMs = 1_000
  * release that installs their CRDs and webhooks, so the chart passes them in a Secret. The Secret owns them, and Kubernetes
  * deletes them with it. Other objects are never changed. Problems are reported in the log and as Events of the Secret.
  */
-export class ChartResources {
+export class ChartResourceWatcher {
   readonly #options: ChartResourcesOptions
   readonly #collections: ReturnType<typeof configurationCollections>
-  readonly #secret: Feed<JsonObject>
+  readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
   /** The versions of the Secret and of each resource after our last write. */
   readonly #writtenVersions = new Map<string, string>()
@@ -67,7 +67,7 @@ export class ChartResources {
       time,
     })
     const collection = { ...secretCollection(namespace), fieldSelector: `metadata.name=${secretName}` }
-    this.#secret = startFeed({ cluster, collection, keep: (secret) => secret, log, time })
+    this.#secret = startInformer({ cluster, collection, keep: (secret) => secret, log, time })
     this.#secret.listen({ changed: () => this.#reconciler.enqueue(secretName) })
   }
 

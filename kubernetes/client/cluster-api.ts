@@ -35,14 +35,14 @@ import {
   configurationCollections,
   toConfigurationFacts,
   createResourceReader,
-  type ResourceFeeds,
+  type ResourceInformers,
 } from "./facts/configuration.ts"
-import { toSliceFacts } from "./facts/endpoints.ts"
+import { toEndpointSliceFacts } from "./facts/endpoints.ts"
 import { createSecretReader } from "./facts/secret.ts"
 import { toServiceFacts } from "./facts/service.ts"
 import { watchBgpExtras } from "./extras.ts"
 import { createFrrK8sHost } from "./frr-k8s.ts"
-import { type Feed, type FeedOptions, startFeed } from "./feed.ts"
+import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { createOwnPod } from "./own-pod.ts"
@@ -109,19 +109,19 @@ export function createClusterApi(
   cluster: Cluster,
   { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock }: ClusterApiOptions,
 ): KubernetesClusterApi {
-  const feeds: { stop(): Promise<void> }[] = []
+  const informers: { stop(): Promise<void> }[] = []
   const events = createEventRecorder(cluster, time)
   const knownService = (key: string) => started.service?.values.get(key)?.object
   const knownServices = () => started.service?.values ?? new Map<string, CachedService>()
   const writer = createStatusWriter(cluster, time, knownService)
-  const started: { service?: Feed<CachedService> } = {}
+  const started: { service?: Informer<CachedService> } = {}
   const topics = new Map<string, Topic>()
   const getOwnPod = createOwnPod(cluster, namespace, podName, log)
-  const writing = { cluster, namespace, ownPod: getOwnPod, feed, log, time }
+  const writing = { cluster, namespace, ownPod: getOwnPod, informer, log, time }
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
   const states = createConfigurationStateWriter({
     ...writing,
-    follow: (collection, changed) => feed(collection, reconciledFields).listen({ changed }),
+    follow: (collection, changed) => informer(collection, reconciledFields).listen({ changed }),
   })
   const statuses = {
     layer2: createServiceStatusWriter({ ...writing, kind: "layer2" }),
@@ -135,14 +135,14 @@ export function createClusterApi(
   const reports = [findings, silentNodes]
   const writers = [poolStatuses, states, statuses.layer2, statuses.bgp, sessions, ...reports, conditions, readiness]
 
-  function feed<T>(collection: Collection, keep: FeedOptions<T>["keep"]): Feed<T> {
-    const feed = startFeed({ cluster, collection, keep, log, time })
-    feeds.push(feed)
-    return feed
+  function informer<T>(collection: Collection, keep: InformerOptions<T>["keep"]): Informer<T> {
+    const informer = startInformer({ cluster, collection, keep, log, time })
+    informers.push(informer)
+    return informer
   }
 
   const serviceTopic = () => {
-    const feeding = feed<CachedService>(serviceCollection, (object, previous) => {
+    const serviceInformer = informer<CachedService>(serviceCollection, (object, previous) => {
       const isLoadBalancer = getObjectAt(object, "spec")["type"] === "LoadBalancer"
       // A Service whose type changes is still delivered, so that it does not look deleted.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
@@ -153,15 +153,15 @@ export function createClusterApi(
       const publishNotReadyAddresses = getObjectAt(object, "spec")["publishNotReadyAddresses"] === true
       return { object: isWritten ? object : undefined, facts, publishNotReadyAddresses }
     })
-    started.service = feeding
-    feeding.listen({ changed: (key, service) => writer.observe(key, service?.object) })
-    return createObjectTopic(feeding, (key, service) => (on) => on.service?.(key, service?.facts))
+    started.service = serviceInformer
+    serviceInformer.listen({ changed: (key, service) => writer.observe(key, service?.object) })
+    return createObjectTopic(serviceInformer, (key, service) => (on) => on.service?.(key, service?.facts))
   }
 
   const sliceTopic = () =>
     createEndpointsTopic(
-      feed(endpointSliceCollection, (object) => {
-        const facts = toSliceFacts(object)
+      informer(endpointSliceCollection, (object) => {
+        const facts = toEndpointSliceFacts(object)
         if (facts === undefined)
           log.error(`EndpointSlice ${getCacheKey(object)} has no label kubernetes.io/service-name and is ignored`)
         return facts
@@ -169,36 +169,36 @@ export function createClusterApi(
       isSpeaker ? started.service : undefined,
     )
 
-  const nodeFeed = once(() => feed(nodeCollection, toNodeFacts))
+  const nodeInformer = once(() => informer(nodeCollection, toNodeFacts))
 
-  const resourceFeeds = once(() => {
+  const resourceInformers = once(() => {
     const collections = Object.entries(configurationCollections(namespace))
-    const feeds = collections.map(([name, collection]) => {
+    const informers = collections.map(([name, collection]) => {
       const keep = createResourceReader(collection, log)
       // Pools are checked for edits of their status.
       const watched: typeof keep = (object, previous) => {
         if (name === "pools") poolStatuses.observe(object)
         return keep(object, previous)
       }
-      return [name, feed(collection, watched)]
+      return [name, informer(collection, watched)]
     })
-    return Object.fromEntries(feeds) as ResourceFeeds
+    return Object.fromEntries(informers) as ResourceInformers
   })
-  const namespaceFeed = once(() => feed(namespaceCollection, toNamespaceFacts))
-  const secretFeed = once(() => {
+  const namespaceInformer = once(() => informer(namespaceCollection, toNamespaceFacts))
+  const secretInformer = once(() => {
     // Only the speaker reads Secrets, and only the speaker needs `bgpextras`.
-    feeds.push(watchBgpExtras({ cluster, namespace, log, time, read: readExtras }))
-    return feed(secretCollection(namespace), createSecretReader())
+    informers.push(watchBgpExtras({ cluster, namespace, log, time, read: readExtras }))
+    return informer(secretCollection(namespace), createSecretReader())
   })
 
   const configurationTopic = (withSecrets: boolean) => {
-    const resources = resourceFeeds()
-    const secretsToo = withSecrets ? secretFeed() : undefined
-    const others = [nodeFeed(), namespaceFeed(), ...(secretsToo ? [secretsToo] : [])]
+    const resources = resourceInformers()
+    const secretsToo = withSecrets ? secretInformer() : undefined
+    const others = [nodeInformer(), namespaceInformer(), ...(secretsToo ? [secretsToo] : [])]
     return createWholeSetTopic(
       [...Object.values(resources), ...others],
       () => {
-        const facts = toConfigurationFacts(resources, nodeFeed(), namespaceFeed(), secretsToo)
+        const facts = toConfigurationFacts(resources, nodeInformer(), namespaceInformer(), secretsToo)
         return (on) => on.configuration?.(facts)
       },
       time,
@@ -208,10 +208,10 @@ export function createClusterApi(
   /** Creates a topic that delivers the whole collection after each change. */
   const allOf = <T>(
     collection: Collection,
-    keep: FeedOptions<T>["keep"],
+    keep: InformerOptions<T>["keep"],
     deliver: (on: ClusterHandlers, all: readonly T[]) => void,
   ) => {
-    const objects = feed(collection, keep)
+    const objects = informer(collection, keep)
     return createWholeSetTopic(
       [objects],
       () => {
@@ -248,7 +248,7 @@ export function createClusterApi(
       ...(services ? [topic("services", serviceTopic)] : []),
       ...(endpoints ? [topic("endpoints", sliceTopic)] : []),
       ...(nodes
-        ? [topic("nodes", () => createObjectTopic(nodeFeed(), (name, node) => (on) => on.node?.(name, node)))]
+        ? [topic("nodes", () => createObjectTopic(nodeInformer(), (name, node) => (on) => on.node?.(name, node)))]
         : []),
       ...(configuration ? [topic(configured, () => configurationTopic(passwordSecrets))] : []),
       ...(serviceReports ? [topic("service reports", reportTopic)] : []),
@@ -290,12 +290,12 @@ export function createClusterApi(
       "services/status": conditions.reconciler.counts(),
     }),
     frrK8s(at) {
-      const host = createFrrK8sHost({ ...at, cluster, feed, log, time })
-      feeds.push(host.reconciler)
+      const host = createFrrK8sHost({ ...at, cluster, informer, log, time })
+      informers.push(host.reconciler)
       return host
     },
     async stop() {
-      const stopping = [events, ...writers.map(({ reconciler }) => reconciler), ...feeds]
+      const stopping = [events, ...writers.map(({ reconciler }) => reconciler), ...informers]
       await Promise.all(stopping.map((one) => one.stop()))
     },
   }
@@ -308,6 +308,6 @@ function reconciledFields(object: JsonObject): JsonObject {
 }
 
 function once<T>(make: () => T): () => T {
-  let made: { readonly value: T } | undefined
-  return () => (made ??= { value: make() }).value
+  let created: { readonly value: T } | undefined
+  return () => (created ??= { value: make() }).value
 }

@@ -1,13 +1,13 @@
 import { type Duplex, pipeline, type Readable } from "node:stream"
 import { createGunzip } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type RequestCounter, requestCounters } from "./counters.ts"
+import { type RequestCounter, createRequestCounters } from "./counters.ts"
 import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
 import { type ApiFailure, toResponseFailure, toTransportFailure, toUnreachableFailure } from "./failure.ts"
 import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
 import { parseJson } from "./json.ts"
-import type { Login, PodPort } from "./login.ts"
+import type { ClusterLogin, PodPort } from "./login.ts"
 import type { ClientClock } from "./time.ts"
 import { httpMethodsByVerb, type Verb } from "./verbs.ts"
 
@@ -51,10 +51,10 @@ export interface ApiRequest {
 const maxBodyBytes = 256 * 1024 * 1024
 
 /** Creates a client, which connects on its first request. */
-export function connectCluster(login: Login, time: ClientClock): Cluster {
+export function connectCluster(login: ClusterLogin, time: ClientClock): Cluster {
   const { server, context, namespace } = login
   const connections = createConnectionPool(time)
-  const counters = requestCounters()
+  const counters = createRequestCounters()
 
   async function send(request: ApiRequest, signal: AbortSignal): Promise<Result<Readable, ApiFailure>> {
     let credentials

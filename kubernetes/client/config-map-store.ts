@@ -3,7 +3,7 @@ import { err, ok } from "../../common/result.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, configMapCollection } from "./collections.ts"
-import { startFeed } from "./feed.ts"
+import { startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, asArray } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { systemClock } from "./time.ts"
@@ -58,9 +58,9 @@ export function openConfigMapStore(cluster: Cluster, namespace: string, name: st
     },
     patch: (data) => write({ contentType: "application/merge-patch+json", body: { data } }),
     watch(onChange) {
-      const feed = startFeed({ cluster, collection, keep: toStored, log, time: systemClock })
-      feed.listen({ changed: (_, stored) => onChange(stored) })
-      return feed
+      const informer = startInformer({ cluster, collection, keep: toStored, log, time: systemClock })
+      informer.listen({ changed: (_, stored) => onChange(stored) })
+      return informer
     },
   }
 }

@@ -83,8 +83,8 @@ export function createConfigurationStateWriter({
   }
 
   async function ensureExists({ name, desired, signal, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
-    const got = await send({ verb: "get", path: `${path}/${name}`, resource })
-    if (got.ok || got.error.kind !== "refused" || got.error.status !== 404) return got
+    const fetched = await send({ verb: "get", path: `${path}/${name}`, resource })
+    if (fetched.ok || fetched.error.kind !== "refused" || fetched.error.status !== 404) return fetched
     const owner = await ownPod(signal)
     if (!owner.ok) return owner
     const metadata: JsonObject = omitUndefined({

@@ -16,7 +16,7 @@ export interface RequestCounter {
 }
 
 /** Creates the request counters. Their keys come from our code and HTTP, so their number is bounded. */
-export function requestCounters(): {
+export function createRequestCounters(): {
   count(verb: Verb, resource: string, code: string, seconds: number): void
   read(): readonly RequestCounter[]
 } {

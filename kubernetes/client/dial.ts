@@ -14,7 +14,7 @@ const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
  * Opens a TLS connection to an API server. Staggered attempts run side by side, and the first handshake wins (as in RFC 8305 §5).
  * Rejects with the system's error when all started attempts have failed, after 30 s, or when `signal` aborts.
  */
-export async function dial(
+export async function dialTls(
   server: URL,
   options: ClientTls,
   time: ClientClock,

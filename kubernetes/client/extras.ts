@@ -1,5 +1,5 @@
 import { configMapCollection } from "./collections.ts"
-import { type FeedOptions, startFeed } from "./feed.ts"
+import { type InformerOptions, startInformer } from "./informer.ts"
 import { getObjectAt, asString } from "./json.ts"
 
 /**
@@ -12,22 +12,22 @@ export function watchBgpExtras({
   log,
   time,
   read,
-}: Pick<FeedOptions<string>, "cluster" | "log" | "time"> & {
+}: Pick<InformerOptions<string>, "cluster" | "log" | "time"> & {
   readonly namespace: string
   readonly read?: ((text: string) => void) | undefined
 }) {
-  const feed = startFeed<string>({
+  const informer = startInformer<string>({
     cluster,
     collection: { ...configMapCollection(namespace), fieldSelector: "metadata.name=bgpextras" },
     keep: (object) => asString(getObjectAt(object, "data")["extras"]),
     log,
     time,
   })
-  feed.listen({
-    listed: () => read?.([...feed.values.values()].join("")),
+  informer.listen({
+    listed: () => read?.([...informer.values.values()].join("")),
     changed(key, text) {
       if (read !== undefined) {
-        if (feed.listed) read(text ?? "")
+        if (informer.listed) read(text ?? "")
         // MetalLB logs this too, because raw configuration can break every session.
         if (text) log.info(`ConfigMap ${key} is added to the configuration of FRR; this is not supported`)
         return
@@ -36,5 +36,5 @@ export function watchBgpExtras({
         log.warn(`ConfigMap ${key} is ignored, because this speaker does not use FRR`, { op: "setConfig" })
     },
   })
-  return feed
+  return informer
 }

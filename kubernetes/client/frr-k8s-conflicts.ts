@@ -6,11 +6,11 @@ import { type JsonObject, isObject, asArray, getObjectAt, asString } from "./jso
  * profile differently.
  */
 export function findConflictingFrrConfigurations(
-  ours: FrrConfigurationSpec,
+  own: FrrConfigurationSpec,
   ownName: string,
   others: readonly JsonObject[],
 ): readonly string[] {
-  const known = subjectsOf(ours)
+  const known = subjectsOf(own)
   return others
     .map((object) => ({
       name: asString(getObjectAt(object, "metadata")["name"]),

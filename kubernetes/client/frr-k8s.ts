@@ -6,7 +6,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Cluster } from "./cluster.ts"
 import { type Collection, frrK8sCollections } from "./collections.ts"
-import type { Feed } from "./feed.ts"
+import type { Informer } from "./informer.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
@@ -20,7 +20,7 @@ export interface FrrK8sOptions {
   /** Where frr-k8s reads FRRConfigurations. */
   readonly namespace: string
   readonly nodeName: string
-  readonly feed: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Feed<T>
+  readonly informer: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>
   readonly log: ClientLog
   readonly time: ClientClock
 }
@@ -40,7 +40,7 @@ export function createFrrK8sHost({
   cluster,
   namespace,
   nodeName,
-  feed,
+  informer,
   log,
   time,
 }: FrrK8sOptions): FrrHost & { readonly reconciler: Reconciler } {
@@ -53,8 +53,8 @@ export function createFrrK8sHost({
   let desired: typeof wanted
   /** Changes that are not in `desired` yet. */
   let burst: { readonly sinceMs: number; readonly debounceMs: number; readonly cancel: () => void } | undefined
-  let wroteAtMs = Number.NEGATIVE_INFINITY
-  let watching: { readonly sessions: Feed<SessionState>; readonly nodes: Feed<NodeState> } | undefined
+  let writtenAtMs = Number.NEGATIVE_INFINITY
+  let watching: { readonly sessions: Informer<SessionState>; readonly nodes: Informer<NodeState> } | undefined
   /** The API server's reason for rejecting the object. */
   let refusal: string | undefined
   /** Conflicting FRRConfigurations, listed after frr-k8s has reported the error `of`. */
@@ -64,13 +64,13 @@ export function createFrrK8sHost({
   async function reconcile(_key: string, signal: AbortSignal): Promise<ReconcileResult> {
     if (desired === undefined) return { kind: "done", hasWritten: false }
     const { spec } = desired
-    const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
-    if (!got.ok && !isNotFound(got.error)) return refused(got.error)
-    const present = got.ok ? getObjectAt(got.value) : undefined
+    const fetched = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
+    if (!fetched.ok && !isNotFound(fetched.error)) return refused(fetched.error)
+    const present = fetched.ok ? getObjectAt(fetched.value) : undefined
     if (spec === undefined) return present === undefined ? settled(false) : remove(present, signal)
     if (present !== undefined) follow()
     if (present !== undefined && isSameSpec(present["spec"], spec)) return settled(false)
-    wroteAtMs = time.monotonicMs()
+    writtenAtMs = time.monotonicMs()
     const written = await (present === undefined
       ? cluster.request({
           verb: "create",
@@ -116,14 +116,14 @@ export function createFrrK8sHost({
 
   function follow(): void {
     if (watching !== undefined) return
-    const own = feed(
+    const own = informer(
       { ...frrK8sCollections.configurations(namespace), fieldSelector: `metadata.name=${name}` },
       getResourceVersion,
     )
     own.listen({ changed: () => reconciler.add(name) })
     const labelSelector = `frrk8s.metallb.io/node=${nodeName}`
-    const sessions = feed({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, sessionIn)
-    const nodes = feed({ ...frrK8sCollections.nodeStates, fieldSelector: `metadata.name=${nodeName}` }, nodeStateIn)
+    const sessions = informer({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, sessionIn)
+    const nodes = informer({ ...frrK8sCollections.nodeStates, fieldSelector: `metadata.name=${nodeName}` }, nodeStateIn)
     watching = { sessions, nodes }
     sessions.listen({ changed: publish, listed: publish })
     nodes.listen({ changed: publish, listed: publish })
@@ -156,9 +156,9 @@ export function createFrrK8sHost({
     publish()
   }
 
-  function writeSoon(): void {
+  function scheduleWrite(): void {
     const nowMs = time.monotonicMs()
-    const justWritten = nowMs - wroteAtMs < quietMs.afterWrite
+    const justWritten = nowMs - writtenAtMs < quietMs.afterWrite
     const { sinceMs = nowMs, debounceMs = justWritten ? quietMs.afterWrite : quietMs.first } = burst ?? {}
     burst?.cancel()
     const waitMs = Math.max(0, Math.min(debounceMs, sinceMs + maxDebounceMs - nowMs))
@@ -176,7 +176,7 @@ export function createFrrK8sHost({
       const spec = configuration && toFrrConfigurationSpec(configuration, nodeName)
       if (wanted !== undefined && isDeepStrictEqual(wanted.spec, spec)) return
       wanted = { spec }
-      writeSoon()
+      scheduleWrite()
     },
     follow(changed) {
       listeners.add(changed)

@@ -8,13 +8,16 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { describeAuthenticationFailure } from "./authentication.ts"
 import type { Credentials } from "./http.ts"
 import { describeKubeconfig } from "./kubeconfig-name.ts"
-import type { Login, PodPort } from "./login.ts"
+import type { ClusterLogin, PodPort } from "./login.ts"
 import { forwardPort } from "./port-forward.ts"
 import type { ClientClock } from "./time.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
 /** Loads a login from kubeconfig files, merged as kubectl does. `wanted` overrides the current context. */
-export function loadKubeconfigLogin(files: readonly string[], wanted: string | undefined): Result<Login, string> {
+export function loadKubeconfigLogin(
+  files: readonly string[],
+  wanted: string | undefined,
+): Result<ClusterLogin, string> {
   const found = readConfigs(files)
   if (!found.ok) return found
   const config = found.value
@@ -36,7 +39,7 @@ export function loadKubeconfigLogin(files: readonly string[], wanted: string | u
 }
 
 /** Forwards a port with the Pod's ServiceAccount. */
-export function forwardFromPod(root: string, time: ClientClock, at: PodPort): ReturnType<Login["forward"]> {
+export function forwardFromPod(root: string, time: ClientClock, at: PodPort): ReturnType<ClusterLogin["forward"]> {
   const config = new KubeConfig()
   config.loadFromCluster(root)
   return forwardPort(config, time, at)

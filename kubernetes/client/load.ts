@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type Cluster, connectCluster } from "./cluster.ts"
 import { describeKubeconfig } from "./kubeconfig-name.ts"
-import type { Login } from "./login.ts"
+import type { ClusterLogin } from "./login.ts"
 import { loadPlainLogin } from "./plain-kubeconfig.ts"
 import { loadServiceAccountLogin } from "./service-account.ts"
 import { systemClock, type ClientClock } from "./time.ts"
@@ -38,20 +38,20 @@ export async function loadCluster(options: LoadOptions = {}): Promise<Result<Clu
 }
 
 interface Found {
-  readonly login: Login
+  readonly login: ClusterLogin
   /** The source of the login, for error messages. */
   readonly from: string
 }
 
 async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promise<Result<Found, string>> {
   if (kubeconfig !== undefined) return byKubeconfig([kubeconfig], context)
-  const usual = findDefaultConfig(root)
-  if (usual === "pod") {
+  const defaultFiles = findDefaultConfig(root)
+  if (defaultFiles === "pod") {
     const from = "the Pod's service account"
     if (context !== undefined) return err(`${from} has no context "${context}"; only a kubeconfig has contexts`)
     return ok({ login: loadServiceAccountLogin(process.env, root), from })
   }
-  if (usual !== undefined) return byKubeconfig(usual, context)
+  if (defaultFiles !== undefined) return byKubeconfig(defaultFiles, context)
   return err(
     `no cluster found: no kubeconfig was given, KUBECONFIG is not set, this process is not in a Pod, and ${getHomeKubeconfigPath()} does not exist`,
   )

@@ -5,7 +5,7 @@ import type { Credentials } from "./http.ts"
 import type { ClientClock } from "./time.ts"
 
 /** An API server and its credentials, from a kubeconfig or the Pod's ServiceAccount. */
-export interface Login {
+export interface ClusterLogin {
   readonly server: string
   readonly context: string
   /** The namespace of the kubeconfig context, or of this Pod. */

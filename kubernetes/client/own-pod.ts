@@ -23,9 +23,9 @@ export function createOwnPod(cluster: Cluster, namespace: string, podName: strin
 
   async function readPod(name: string, signal: AbortSignal): Promise<OwnerResult> {
     const path = `/api/v1/namespaces/${namespace}/pods/${name}`
-    const got = await cluster.request({ verb: "get", path, resource: "pods", signal })
-    if (got.ok) return ok({ apiVersion: "v1", kind: "Pod", name, uid: getUid(getObjectAt(got.value)) })
-    if (got.error.kind === "unreachable" || got.error.status !== 404) return got
+    const fetched = await cluster.request({ verb: "get", path, resource: "pods", signal })
+    if (fetched.ok) return ok({ apiVersion: "v1", kind: "Pod", name, uid: getUid(getObjectAt(fetched.value)) })
+    if (fetched.error.kind === "unreachable" || fetched.error.status !== 404) return fetched
     log.warn(
       `there is no Pod ${namespace}/${name}: status objects will have no owner, and will not be garbage-collected`,
     )

@@ -4,7 +4,7 @@ import { parse } from "yaml"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Credentials } from "./http.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
-import type { Login } from "./login.ts"
+import type { ClusterLogin } from "./login.ts"
 
 const plainCluster = [
   "server",
@@ -19,7 +19,7 @@ const plainUser = ["client-certificate", "client-certificate-data", "client-key"
  * Loads a kubeconfig with a static token or certificates, without the slow client library. Returns undefined for any
  * other or an invalid kubeconfig, which the library then handles.
  */
-export function loadPlainLogin(file: string, wanted: string | undefined): Login | undefined {
+export function loadPlainLogin(file: string, wanted: string | undefined): ClusterLogin | undefined {
   const config = readObject(file)
   const name = wanted ?? asString(config?.["current-context"])
   const context = entryOf(config, "contexts", "context", name)

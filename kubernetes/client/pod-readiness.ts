@@ -53,7 +53,7 @@ export function createPodReadinessWriter(
     const { first = [], then = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "first" : "then",
     )
-    const change = desired === "not-ready" ? notReady : readyAgain
+    const change = desired === "not-ready" ? notReady : restoredReady
     const early = await writeAll(first, change, signal)
     if (early.kind !== "done") return early
     const isReady = desired === "as-they-are"
@@ -75,7 +75,7 @@ export function createPodReadinessWriter(
 
   function writeEndpoints(all: readonly JsonObject[], isReady: boolean, signal: AbortSignal): Promise<ReconcileResult> {
     const pods = isReady
-      ? all.filter((pod) => (readyAgain(pod) ?? conditionOf(pod, "Ready"))?.["status"] === "True")
+      ? all.filter((pod) => (restoredReady(pod) ?? conditionOf(pod, "Ready"))?.["status"] === "True")
       : all
     const followsReadiness = (key: string) => services().get(key)?.publishNotReadyAddresses === false
     return setEndpointReadiness(cluster, { pods, isReady, followsReadiness }, signal)
@@ -152,7 +152,7 @@ function notReady(pod: JsonObject): JsonObject | undefined {
 }
 
 /** Reverts only our own condition, and only if the containers are ready. */
-function readyAgain(pod: JsonObject): JsonObject | undefined {
+function restoredReady(pod: JsonObject): JsonObject | undefined {
   if (conditionOf(pod, "Ready")?.["reason"] !== deadNodeReason) return undefined
   if (conditionOf(pod, "ContainersReady")?.["status"] !== "True") return undefined
   return { status: "True", reason: null, message: null }

@@ -25,13 +25,13 @@ export function createPoolStatusWriter(cluster: Cluster, namespace: string, log:
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByPool.get(name)
     if (desired === undefined) return { kind: "done", hasWritten: false }
-    const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, exact: true, signal })
-    if (!got.ok) {
+    const fetched = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, exact: true, signal })
+    if (!fetched.ok) {
       // If the pool is recreated, the watch requeues it.
-      const gone = isNotFound(got.error)
-      return gone ? { kind: "done", hasWritten: false } : toReconcileResult(got.error)
+      const isDeleted = isNotFound(fetched.error)
+      return isDeleted ? { kind: "done", hasWritten: false } : toReconcileResult(fetched.error)
     }
-    const pool = getObjectAt(got.value)
+    const pool = getObjectAt(fetched.value)
     if (hasStatus(pool, desired, (present, wanted) => present === wanted)) return { kind: "done", hasWritten: false }
     const { name: _, ...status } = desired
     const put = await cluster.request({

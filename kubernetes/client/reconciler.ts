@@ -137,9 +137,9 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
     const result = await attempt(key, during.signal)
     active.delete(key)
     meter.end(key, resultOf(result))
-    const again = dirty.delete(key)
+    const isDirty = dirty.delete(key)
     if (!during.signal.aborted) settle(key, result, restoring)
-    if (again) add(key)
+    if (isDirty) add(key)
     pump()
   }
 
@@ -180,8 +180,8 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
       if (!restoring) wanted.add(key)
       const capMs = result.kind === "failed" && result.isPermanent ? maxPermanentBackoffMs : undefined
       const waitMs = computeBackoffMs(backOff.failures++, time.random(), capMs)
-      const atLeastMs = result.kind === "failed" ? (result.retryAfterMs ?? 0) : 0
-      backOff.failedUntilMs = nowMs + Math.max(waitMs, atLeastMs)
+      const minDelayMs = result.kind === "failed" ? (result.retryAfterMs ?? 0) : 0
+      backOff.failedUntilMs = nowMs + Math.max(waitMs, minDelayMs)
       if (result.kind === "failed") failed(key, result.reason)
       requeueAfter(key, backOff.failedUntilMs - nowMs)
     }

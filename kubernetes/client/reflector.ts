@@ -5,7 +5,7 @@ import { type ObjectCache, type CacheEntry, createObjectCache, getCacheKey } fro
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "./json.ts"
 import { readLines } from "./lines.ts"
-import { isFailover } from "./shared-connection.ts"
+import { isFailoverError } from "./shared-connection.ts"
 import { computeBackoffMs, sleep, type ClientClock } from "./time.ts"
 
 export interface ReflectorEvents<T> {
@@ -114,10 +114,10 @@ export class Reflector<T> {
       case "ended":
         return outcome.isHealthy ? undefined : this.#backOff()
       case "expired": {
-        const isTooSoon = this.#listedMs !== undefined && this.#time.monotonicMs() - this.#listedMs < healthyMs
+        const isTooShort = this.#listedMs !== undefined && this.#time.monotonicMs() - this.#listedMs < healthyMs
         this.#isPaginated = this.#resourceVersion !== undefined
         this.#resourceVersion = undefined
-        return isTooSoon || !this.#isPaginated ? this.#backOff() : undefined
+        return isTooShort || !this.#isPaginated ? this.#backOff() : undefined
       }
       case "missing":
         on.connected()
@@ -275,7 +275,7 @@ export class Reflector<T> {
       return { kind: "ended", isHealthy: isHealthy() }
     } catch (error) {
       // In both cases the watch resumes at once, and no event is lost.
-      if (watch.signal.aborted || isFailover(error)) return { kind: "ended", isHealthy: true }
+      if (watch.signal.aborted || isFailoverError(error)) return { kind: "ended", isHealthy: true }
       return this.#failure(`the watch connection to ${this.#cluster.server} broke`)
     } finally {
       cancelIdleTimer()

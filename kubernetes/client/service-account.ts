@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs"
 import { isIPv6 } from "node:net"
-import type { Login } from "./login.ts"
+import type { ClusterLogin } from "./login.ts"
 
 const directory = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 /** Returns the in-cluster login. The token rotates, so it is read for each request. `root` is a path prefix for tests. */
-export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: string): Login {
+export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: string): ClusterLogin {
   const { KUBERNETES_SERVICE_HOST: host = "", KUBERNETES_SERVICE_PORT: port = "443" } = environment
   const read = (name: string) => readFileSync(`${root}${directory}/${name}`, "utf8")
   return {

@@ -52,10 +52,9 @@ export function planStatus(
   owner: OwnerReference | undefined,
 ): StatusPlan {
   const { kind, nodeName, list } = wanted
-  const mine = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
+  const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
   // Node and Service are immutable, so an object with wrong values is replaced.
-  const best =
-    mine.find(({ status }) => matches(status, wanted)) ?? mine.find(({ status }) => mayBecome(status, wanted))
+  const best = own.find(({ status }) => matches(status, wanted)) ?? own.find(({ status }) => mayBecome(status, wanted))
   const keep = list === undefined ? undefined : best
   const holder = kind === "layer2" && list !== undefined
   const surplus = objects.filter((object) => object !== keep && (holder || object.node === nodeName))

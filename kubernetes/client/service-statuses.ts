@@ -5,7 +5,7 @@ import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, metallbCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
-import type { Feed } from "./feed.ts"
+import type { Informer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { isVersionAtLeast } from "./metadata.ts"
@@ -31,7 +31,10 @@ export interface ServiceStatusesOptions {
   readonly cluster: Cluster
   readonly namespace: string
   readonly ownPod: OwnPod
-  readonly feed: (collection: Collection, keep: (object: JsonObject) => StatusObject | undefined) => Feed<StatusObject>
+  readonly informer: (
+    collection: Collection,
+    keep: (object: JsonObject) => StatusObject | undefined,
+  ) => Informer<StatusObject>
   readonly log: ClientLog
   readonly time: ClientClock
 }
@@ -54,7 +57,7 @@ export function createServiceStatusWriter({
   cluster,
   namespace,
   ownPod,
-  feed,
+  informer,
   log,
   time,
 }: ServiceStatusesOptions) {
@@ -62,7 +65,7 @@ export function createServiceStatusWriter({
   const { path, resource, apiVersion } = metallbCollection(namespace, names.resource, names.kind)
   const reconciler = startReconciler({ description: `${names.kind} objects`, workers: 4, reconcile, log, time })
   let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
-  let following: Feed<StatusObject> | undefined
+  let following: Informer<StatusObject> | undefined
   const ofService = new Map<ServiceKey, Map<string, StatusObject>>()
   const serviceOf = new Map<string, ServiceKey>()
   const written = new Map<ServiceKey, Map<string, StatusObject & { readonly readMs: number }>>()
@@ -93,10 +96,10 @@ export function createServiceStatusWriter({
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue
-      const got = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
-      if (got.ok) remember(service, got.value)
-      else if (isNotFound(got.error)) forgetWritten(service, name)
-      else return got
+      const fetched = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
+      if (fetched.ok) remember(service, fetched.value)
+      else if (isNotFound(fetched.error)) forgetWritten(service, name)
+      else return fetched
     }
     return ok(undefined)
   }
@@ -164,8 +167,8 @@ export function createServiceStatusWriter({
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } }
     const response = await send({ verb: "delete", path: `${path}/${name}`, resource, body })
     // The object is already deleted, or another object now has its name.
-    const gone = response.ok || (response.error.kind === "refused" && [404, 409].includes(response.error.status))
-    if (!gone) return response
+    const isDeleted = response.ok || (response.error.kind === "refused" && [404, 409].includes(response.error.status))
+    if (!isDeleted) return response
     forgetWritten(service, name)
     if (ofService.get(service)?.get(name)?.uid === uid) deleted.add(uid)
     return ok(undefined)
@@ -176,21 +179,21 @@ export function createServiceStatusWriter({
     if (object === undefined) return undefined
     const cached = ofService.get(service)?.get(object.name)
     if (cached?.uid === object.uid && isVersionAtLeast(cached.resourceVersion, object.resourceVersion)) return object
-    const ours = written.get(service) ?? new Map<string, StatusObject & { readonly readMs: number }>()
-    written.set(service, ours.set(object.name, { ...object, readMs: time.monotonicMs() }))
+    const own = written.get(service) ?? new Map<string, StatusObject & { readonly readMs: number }>()
+    written.set(service, own.set(object.name, { ...object, readMs: time.monotonicMs() }))
     return object
   }
 
   function forgetWritten(service: ServiceKey, name: string): void {
-    const ours = written.get(service)
-    ours?.delete(name)
-    if (ours?.size === 0) written.delete(service)
+    const own = written.get(service)
+    own?.delete(name)
+    if (own?.size === 0) written.delete(service)
   }
 
-  function start(nodeName: string): Feed<StatusObject> {
+  function start(nodeName: string): Informer<StatusObject> {
     // The layer 2 announcer also deletes stale objects of other nodes, so it watches all.
-    const mine = kind === "bgp" ? { labelSelector: `${statusLabels.node}=${nodeName}` } : {}
-    const started = feed({ ...metallbCollection(namespace, names.resource, names.kind), ...mine }, (object) => {
+    const own = kind === "bgp" ? { labelSelector: `${statusLabels.node}=${nodeName}` } : {}
+    const started = informer({ ...metallbCollection(namespace, names.resource, names.kind), ...own }, (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
       const found = parseStatusObject(kind, object)
       if (found === undefined)

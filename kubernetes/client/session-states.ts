@@ -7,7 +7,7 @@ import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { type Collection, sessionStateCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
-import type { Feed } from "./feed.ts"
+import type { Informer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asStringMap } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
@@ -19,7 +19,7 @@ export interface SessionStatesOptions {
   readonly cluster: Cluster
   readonly namespace: string
   readonly ownPod: OwnPod
-  readonly feed: (collection: Collection, keep: (object: JsonObject) => JsonObject) => Feed<JsonObject>
+  readonly informer: (collection: Collection, keep: (object: JsonObject) => JsonObject) => Informer<JsonObject>
   readonly log: ClientLog
   readonly time: ClientClock
 }
@@ -33,12 +33,12 @@ const crdRetryMs = 90_000
  * Reconciles one BGPSessionState for each session of this node, and deletes those of removed peers. Writes nothing
  * while the CRD is missing.
  */
-export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log, time }: SessionStatesOptions) {
+export function createSessionStateWriter({ cluster, namespace, ownPod, informer, log, time }: SessionStatesOptions) {
   const collection = sessionStateCollection(namespace)
   const { path, resource, apiVersion, kind } = collection
   const reconciler = startReconciler({ description: "BGPSessionState objects", workers: 2, reconcile, log, time })
   let desired: DesiredSessionStates | undefined
-  let following: Feed<JsonObject> | undefined
+  let following: Informer<JsonObject> | undefined
 
   interface Round {
     readonly name: string
@@ -74,8 +74,8 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
   }
 
   async function ensureExists({ name, wanted, owner, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
-    const got = await send({ verb: "get", path: `${path}/${name}`, resource })
-    if (got.ok || !isNotFound(got.error)) return got
+    const fetched = await send({ verb: "get", path: `${path}/${name}`, resource })
+    if (fetched.ok || !isNotFound(fetched.error)) return fetched
     const metadata: JsonObject = omitUndefined({
       name,
       namespace,
@@ -105,13 +105,13 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
   ): Promise<Result<JsonObject, ApiFailure>> {
     const present = getObjectAt(object, "status")
     if (isDeepStrictEqual({ ...present }, status)) return ok(object)
-    const gone = Object.fromEntries(Object.keys(present).map((field) => [field, null]))
+    const removed = Object.fromEntries(Object.keys(present).map((field) => [field, null]))
     return send({
       verb: "patch",
       path: `${path}/${name}/status`,
       resource: `${resource}/status`,
       contentType: mergePatch,
-      body: { metadata: { resourceVersion: getResourceVersion(object) }, status: { ...gone, ...status } },
+      body: { metadata: { resourceVersion: getResourceVersion(object) }, status: { ...removed, ...status } },
     })
   }
 
@@ -123,8 +123,8 @@ export function createSessionStateWriter({ cluster, namespace, ownPod, feed, log
     return deleted.ok || isNotFound(deleted.error) ? ok(undefined) : deleted
   }
 
-  function start(nodeName: string): Feed<JsonObject> {
-    const started = feed({ ...collection, labelSelector: `${labelNames.node}=${nodeName}` }, reconciledFields)
+  function start(nodeName: string): Informer<JsonObject> {
+    const started = informer({ ...collection, labelSelector: `${labelNames.node}=${nodeName}` }, reconciledFields)
     started.listen({ changed: (key) => reconciler.add(nameIn(key)), listed: all })
     return started
   }

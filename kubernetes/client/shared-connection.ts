@@ -1,7 +1,7 @@
 import http2, { type ClientHttp2Session, type ClientHttp2Stream, constants, type OutgoingHttpHeaders } from "node:http2"
 import { setImmediate } from "node:timers/promises"
 import type { TLSSocket } from "node:tls"
-import { dial } from "./dial.ts"
+import { dialTls } from "./dial.ts"
 import type { HttpResponse, HttpRequest, ClientTls } from "./exchange.ts"
 import { sleep, type ClientClock } from "./time.ts"
 
@@ -53,7 +53,7 @@ export class SharedConnection {
         return await session?.send(request, headers)
       } catch (error) {
         if (request.signal.aborted) this.check()
-        const isRepeatable = wasNotProcessed(error) || (isFailover(error) && request.method === "GET")
+        const isRepeatable = wasNotProcessed(error) || (isFailoverError(error) && request.method === "GET")
         if (repeats === maxRepeats || request.signal.aborted || !isRepeatable) throw error
       }
     }
@@ -80,7 +80,7 @@ export class SharedConnection {
     // If this process was stalled, the acknowledgement may still be unread.
     await setImmediate()
     if (isAlive()) return
-    this.#failover = dial(this.#server, this.#tls, this.#time, acknowledged).then(
+    this.#failover = dialTls(this.#server, this.#tls, this.#time, acknowledged).then(
       (socket) => {
         if (isAlive()) return void socket.destroy()
         session.http.destroy(failedOver())
@@ -109,7 +109,7 @@ export class SharedConnection {
     const current = (this.#current ??= this.#connect())
     try {
       const session = await current
-      if (session === undefined || session.takesRequests) return session
+      if (session === undefined || session.isAcceptingRequests) return session
       // Closes gracefully, after the last request.
       session.http.close()
     } catch (error) {
@@ -126,7 +126,7 @@ export class SharedConnection {
   }
 
   async #connect(): Promise<Session | undefined> {
-    return this.#open(await dial(this.#server, this.#tls, this.#time, this.#closed.signal))
+    return this.#open(await dialTls(this.#server, this.#tls, this.#time, this.#closed.signal))
   }
 
   #open(socket: TLSSocket): Session | undefined {
@@ -166,7 +166,7 @@ class Session {
   }
 
   /** False after a GOAWAY, or if the server may be unreachable. */
-  get takesRequests(): boolean {
+  get isAcceptingRequests(): boolean {
     if (this.http.closed || this.http.destroyed) return false
     return this.#unansweredPings < suspectAfterPings
   }
@@ -228,7 +228,7 @@ function wasNotProcessed(error: unknown): boolean {
 }
 
 /** Returns true if a request failed because its unresponsive connection was replaced by a working one. */
-export const isFailover = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "FAILOVER"
+export const isFailoverError = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "FAILOVER"
 
 const failedOver = (): Error =>
   Object.assign(new Error("the unresponsive connection was replaced"), { code: "FAILOVER" })

@@ -58,8 +58,8 @@ export function createStatusWriter(
     const candidates = [written.get(key), known(key)].filter((object) => object !== undefined)
     const match = candidates.find((object) => getResourceVersion(object) === resourceVersion) ?? candidates.at(-1)
     if (match !== undefined) return { object: match }
-    const got = await cluster.request({ verb: "get", path: pathOf(key), resource: "services" })
-    return got.ok ? { object: getObjectAt(got.value) } : outcomeOf(got.error)
+    const fetched = await cluster.request({ verb: "get", path: pathOf(key), resource: "services" })
+    return fetched.ok ? { object: getObjectAt(fetched.value) } : outcomeOf(fetched.error)
   }
 
   return {
@@ -120,12 +120,12 @@ export function withStatus(service: JsonObject, wanted: ServiceStatusWrite, wall
 function withConditions(service: JsonObject, wanted: Conditions, wallMs: number): readonly unknown[] {
   const present = asArray(getObjectAt(service, "status")["conditions"])
   const others = present.filter((entry) => !(isObject(entry) && Object.hasOwn(wanted, asString(entry["type"]))))
-  const ours = Object.entries(wanted).flatMap(([type, condition]) => {
+  const own = Object.entries(wanted).flatMap(([type, condition]) => {
     if (condition === undefined) return []
     const before = present.filter(isObject).find((entry) => entry["type"] === type)
     return [conditionEntry(before, type, condition, wallMs)]
   })
-  return [...others, ...ours]
+  return [...others, ...own]
 }
 
 /** Builds a `metav1.Condition`. `lastTransitionTime` changes only with `status`. */
@@ -135,8 +135,8 @@ function conditionEntry(
   condition: ServiceCondition,
   wallMs: number,
 ): JsonObject {
-  const stays = before?.["status"] === condition.status && asString(before["lastTransitionTime"]) !== ""
-  const lastTransitionTime = stays ? before["lastTransitionTime"] : formatTimestamp(wallMs)
+  const isUnchanged = before?.["status"] === condition.status && asString(before["lastTransitionTime"]) !== ""
+  const lastTransitionTime = isUnchanged ? before["lastTransitionTime"] : formatTimestamp(wallMs)
   return { ...before, type, ...condition, lastTransitionTime }
 }
 

@@ -1,13 +1,13 @@
 import type { ClusterHandlers } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { SliceFacts } from "./facts/endpoints.ts"
-import type { FeedConnection, Feed } from "./feed.ts"
+import type { EndpointSliceFacts } from "./facts/endpoints.ts"
+import type { InformerConnection, Informer } from "./informer.ts"
 import type { ClientClock } from "./time.ts"
 
 /** A stream of notifications: the current state on subscription, then every change. */
 export interface Topic {
   ready(): boolean
-  connections(): readonly FeedConnection[]
+  connections(): readonly InformerConnection[]
   /** Returns notifications that replay the current state. */
   now(): Iterable<TopicNotification>
   listeners: Set<TopicListener>
@@ -24,16 +24,16 @@ export interface TopicListener {
 
 /** Creates a topic with one notification per object. */
 export function createObjectTopic<T>(
-  feed: Feed<T>,
+  informer: Informer<T>,
   toNotification: (key: string, value: T | undefined) => TopicNotification,
 ): Topic {
   const topic: Topic = {
-    ready: () => feed.listed,
-    connections: () => [feed.connection],
-    now: () => feed.values.entries().map(([key, value]) => toNotification(key, value)),
+    ready: () => informer.listed,
+    connections: () => [informer.connection],
+    now: () => informer.values.entries().map(([key, value]) => toNotification(key, value)),
     listeners: new Set(),
   }
-  feed.listen({
+  informer.listen({
     changed: (key, value) => notifyAll(topic, toNotification(key, value)),
     listed: () => readyAll(topic),
     connection: () => connectionAll(topic),
@@ -43,24 +43,24 @@ export function createObjectTopic<T>(
 
 /**
  * Creates a topic that merges the EndpointSlices of each Service. With `services`, it covers only the Services in that
- * feed.
+ * informer.
  */
-export function createEndpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unknown>): Topic {
+export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, services?: Informer<unknown>): Topic {
   const slicesOf = new Map<ServiceKey, Set<string>>()
   const serviceOf = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
   /** Services whose endpoints were delivered. Their changes are delivered until the last slice is deleted. */
   const published = new Set<ServiceKey>()
   const topic: Topic = {
-    ready: () => feed.listed,
-    connections: () => [feed.connection],
+    ready: () => informer.listed,
+    connections: () => [informer.connection],
     now: () => published.values().map(toNotification),
     listeners: new Set(),
   }
 
   function toNotification(key: ServiceKey): TopicNotification {
     const slices = [...(slicesOf.get(key) ?? [])].sort()
-    const endpoints = slices.flatMap((slice) => feed.values.get(slice)?.endpoints ?? [])
+    const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
   }
 
@@ -96,7 +96,7 @@ export function createEndpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unk
       if (slicesOf.has(key) && !published.has(key)) publish(key)
     },
   })
-  feed.listen({
+  informer.listen({
     changed(slice, facts) {
       if (dirty.size === 0) queueMicrotask(flush)
       indexSlice(slice, facts?.service)
@@ -113,18 +113,18 @@ export function createEndpointsTopic(feed: Feed<SliceFacts>, services?: Feed<unk
 // Debounce time. One `kubectl apply` reaches several watches within milliseconds.
 const burstMs = 25
 
-/** Creates a debounced topic that delivers a full snapshot, once all feeds are listed. */
+/** Creates a debounced topic that delivers a full snapshot, once all informers are listed. */
 export function createWholeSetTopic(
-  feeds: readonly Feed<unknown>[],
+  informers: readonly Informer<unknown>[],
   toNotification: () => TopicNotification,
   time: ClientClock,
 ): Topic {
   let latest: TopicNotification | undefined
   let cancel: (() => void) | undefined
-  const complete = () => feeds.every((feed) => feed.listed)
+  const complete = () => informers.every((informer) => informer.listed)
   const topic: Topic = {
     ready: () => latest !== undefined,
-    connections: () => feeds.map((feed) => feed.connection),
+    connections: () => informers.map((informer) => informer.connection),
     now: () => (latest === undefined ? [] : [latest]),
     listeners: new Set(),
   }
@@ -136,8 +136,8 @@ export function createWholeSetTopic(
     notifyAll(topic, latest)
   }
 
-  for (const feed of feeds)
-    feed.listen({
+  for (const informer of informers)
+    informer.listen({
       changed() {
         if (complete() && latest !== undefined) cancel ??= time.after(burstMs, flush)
       },
@@ -148,7 +148,7 @@ export function createWholeSetTopic(
       },
       connection: () => connectionAll(topic),
     })
-  // Another topic may have started these feeds already.
+  // Another topic may have started these informers already.
   if (complete()) latest = toNotification()
   return topic
 }

@@ -14,12 +14,12 @@ import { readExistingResources } from "./existing.ts"
 import { prepareReview, type ReviewResult, type ReviewRequest, reviewAdmission } from "./review.ts"
 import { conversionPath, type WebhookRule, webhookRules } from "./rules.ts"
 
-export interface WebhookHead {
+export interface WebhookRequestHead {
   readonly method: string
   readonly path: string
   readonly contentType: string
 }
-export interface WebhookRequest extends WebhookHead {
+export interface WebhookRequest extends WebhookRequestHead {
   readonly body: string
 }
 
@@ -40,7 +40,7 @@ export interface WebhookOptions {
 
 export interface Webhooks {
   /** Returns an error response if method, path or content type is wrong, so that the body need not be read. */
-  refuseByHead(head: WebhookHead): WebhookResponse | undefined
+  refuseByHead(head: WebhookRequestHead): WebhookResponse | undefined
   /** Handles a request. Returns undefined for an unknown path. Never throws. */
   answer(request: WebhookRequest): Promise<WebhookResponse | undefined>
   counts(): readonly WebhookCount[]
@@ -88,7 +88,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     return rules.has(path) ? json(status, buildAdmissionError(undefined, status, message)) : text(status, message)
   }
 
-  function refuseByHead({ method, path, contentType }: WebhookHead): WebhookResponse | undefined {
+  function refuseByHead({ method, path, contentType }: WebhookRequestHead): WebhookResponse | undefined {
     if (!rules.has(path) && path !== conversionPath) return text(404, "not found")
     if (method !== "POST") return refusal(path, 405, "use POST")
     if (contentType.split(";")[0]?.trim().toLowerCase() === "application/json") return undefined

@@ -19,4 +19,4 @@ export function toFamily(number: AfiSafi): Family | undefined {
   return number.afi === afi.ipv6 ? "ipv6" : undefined
 }
 
-export const families: readonly Family[] = ["ipv4", "ipv6"]
+export const bgpFamilies: readonly Family[] = ["ipv4", "ipv6"]

@@ -1,7 +1,7 @@
 import type { ProtocolError } from "./notification.ts"
 import { checkHeader, headerLength } from "./packet.ts"
 
-export interface Frames {
+export interface FramingResult {
   /** Complete messages with their headers, as views into the input. */
   readonly messages: readonly Uint8Array[]
   /** The incomplete start of the next message. Pass it to the next call. */
@@ -13,7 +13,7 @@ export interface Frames {
 /**
  * Splits a byte stream into messages (RFC 4271 §4.1, §6.1). An invalid header is rejected as soon as its 19 octets have arrived.
  */
-export function takeFrames(rest: Uint8Array, chunk: Uint8Array): Frames {
+export function takeFrames(rest: Uint8Array, chunk: Uint8Array): FramingResult {
   const bytes = rest.length === 0 ? chunk : joined(rest, chunk)
   const messages: Uint8Array[] = []
   let at = 0
@@ -35,7 +35,7 @@ export class FrameReader {
   /** Number of octets needed to complete the next header or message. */
   #need = headerLength
 
-  push(chunk: Uint8Array): Omit<Frames, "rest"> {
+  push(chunk: Uint8Array): Omit<FramingResult, "rest"> {
     const length = this.#length + chunk.length
     if (length < this.#need) {
       this.#keep(chunk, length)

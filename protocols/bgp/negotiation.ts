@@ -57,10 +57,10 @@ export interface LocalParameters {
 }
 
 /** Validates the peer's OPEN and negotiates the session parameters (RFC 4271 §6.2, RFC 6793 §4.1, RFC 6286 §2.2). */
-export function acceptOpen(open: Open, ours: LocalParameters): Result<NegotiatedParameters, ProtocolError> {
+export function acceptOpen(open: Open, local: LocalParameters): Result<NegotiatedParameters, ProtocolError> {
   const asn = getOpenAsn(open)
-  if (!isExpectedAsn(asn, ours))
-    return refused(openSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${wantedText(ours)}`)
+  if (!isExpectedAsn(asn, local))
+    return refused(openSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${wantedText(local)}`)
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
     return refused(
       openSubcode.unacceptableHoldTime,
@@ -69,14 +69,14 @@ export function acceptOpen(open: Open, ours: LocalParameters): Result<Negotiated
     )
   }
   if (open.identifier === "0.0.0.0") return refused(openSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
-  if (ours.myASN === asn && open.identifier === ours.identifier) {
+  if (local.myASN === asn && open.identifier === local.identifier) {
     return refused(openSubcode.badIdentifier, `peer has our BGP identifier ${open.identifier}`)
   }
   return ok({
     peerASN: asn,
-    holdSeconds: Math.min(ours.holdSeconds, open.holdSeconds),
+    holdSeconds: Math.min(local.holdSeconds, open.holdSeconds),
     fourOctet: supportsFourOctetAs(open),
-    ...negotiateCapabilities(open, ours.offer ?? defaultCapabilityOffer),
+    ...negotiateCapabilities(open, local.offer ?? defaultCapabilityOffer),
     endOfRib: expectsEndOfRib(open),
     peerIdentifier: open.identifier,
   })
@@ -84,13 +84,13 @@ export function acceptOpen(open: Open, ours: LocalParameters): Result<Negotiated
 
 /** Returns the capabilities that both sides advertised (RFC 5492 §3). */
 function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<NegotiatedParameters, NegotiatedField> {
-  const theirs = familiesOf(open)
+  const remote = familiesOf(open)
   const restart = findCapability(open, "graceful-restart")
   const encodings = findCapability(open, "extended-next-hop")?.encodings ?? []
   const enhanced = findCapability(open, "enhanced-route-refresh") !== undefined ? "enhanced" : "plain"
   const { gracefulRestart } = offer
   return {
-    families: offer.families.filter((family) => theirs.has(family)),
+    families: offer.families.filter((family) => remote.has(family)),
     extendedNextHop:
       offer.extendedNextHop === true &&
       encodings.some((one) => toFamily(one) === "ipv4" && one.nextHopAfi === afi.ipv6),

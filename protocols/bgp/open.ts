@@ -1,7 +1,7 @@
 import { type Family, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type Capability, encodeCapability, decodeCapability } from "./capability.ts"
-import { afiSafiOf, families as allFamilies } from "./family.ts"
+import { afiSafiOf, bgpFamilies as allFamilies } from "./family.ts"
 import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"
 import { type ProtocolError, createProtocolError } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"

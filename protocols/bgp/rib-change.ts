@@ -14,7 +14,7 @@ interface Change<G extends Group> {
  * Compares two sets of groups in one linear pass. Returns undefined unless the keys are distinct and the prefixes
  * sorted.
  */
-export function diffGroups<G extends Group>(
+export function diffRouteGroups<G extends Group>(
   before: readonly G[],
   after: readonly G[],
   keyOf: (group: G) => string,

@@ -31,8 +31,8 @@ export interface ReceivedRoute {
 /** The reasons for rejecting a route, in the order of the checks. */
 export const importRejections = ["malformed", "filtered", "martian", "family", "loop", "next-hop", "maximum"] as const
 /** The reason why a received route was not imported. */
-export type Rejection = (typeof importRejections)[number]
-export type RejectionCounts = Record<Rejection, number>
+export type ImportRejection = (typeof importRejections)[number]
+export type RejectionCounts = Record<ImportRejection, number>
 
 /** The Adj-RIB-In of a session after import policy (RFC 4271 §3.2). Mutated in place. */
 export interface RibIn {
@@ -130,7 +130,7 @@ function checkRoute(
   { asPath = [], origin = "incomplete", multiExitDisc = 0, localPref }: PathAttributes,
   { accept }: ImportPolicy,
   { myASN, peerASN, local, families, extendedNextHop }: ImportContext,
-): ReceivedRoute | Rejection {
+): ReceivedRoute | ImportRejection {
   // A peer without a global address sends `::` and its link-local address.
   const nextHop = globalNextHop === "::" ? linkLocal : globalNextHop
   if (!accept.some((range) => isInPrefixRange(range, prefix))) return "filtered"

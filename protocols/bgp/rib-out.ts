@@ -4,7 +4,7 @@ import { type AttributeContext, encodeAttributes, type PathAttributes } from "./
 import { type Communities, parseCommunities } from "./communities.ts"
 import type { MpNextHop } from "./mp-nlri.ts"
 import { parseCanonicalIpv4Prefix } from "./nlri.ts"
-import { diffGroups } from "./rib-change.ts"
+import { diffRouteGroups } from "./rib-change.ts"
 import { getMaxAttributesLength, packUpdates, packWithdrawals, type AttributeGroup } from "./pack.ts"
 
 /** Routes to advertise with the same attributes. Prefixes are canonical CIDRs; communities are as in `parseCommunities`. */
@@ -100,7 +100,7 @@ function differenceFrom(
 ): RibDiff | undefined {
   // A full comparison is cheaper when most routes are withdrawn.
   if (2 * countOf(groups) < wanted) return undefined
-  const change = diffGroups(before, groups, attributeKey)
+  const change = diffRouteGroups(before, groups, attributeKey)
   if (change === undefined) return undefined
   const touched = new Map<string, string>()
   for (const prefix of change.removed) touch(prefix)
@@ -128,9 +128,9 @@ function differenceOfAll(groups: readonly RibOutGroup[], sent: SentRoutes, conte
   const omitted = new Map<string, Omission>()
   let kept = 0
   wanted.each((text, keyed) => {
-    const had = sent.get(text)
-    if (had !== undefined) kept++
-    if (had === keyed.key) return
+    const previous = sent.get(text)
+    if (previous !== undefined) kept++
+    if (previous === keyed.key) return
     const prefix = prefixFrom(text)
     const group =
       prefix === undefined

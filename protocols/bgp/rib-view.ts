@@ -20,8 +20,8 @@ export function buildRibView(
       const communities = [...new Set(attributes.communities)].sort()
       byKey.set(key, (group = { ...attributes, communities, sent: [], waiting: [] }))
     }
-    const had = sent.get(prefix)
-    ;(had === key || had === refreshPendingKey ? group.sent : group.waiting).push(prefix)
+    const previous = sent.get(prefix)
+    ;(previous === key || previous === refreshPendingKey ? group.sent : group.waiting).push(prefix)
   }
   return [...byKey.values()]
 }

@@ -55,11 +55,11 @@ export interface Session {
   readonly config: SessionConfig
   readonly state: State
   /** False while the session is administratively stopped. */
-  readonly started: boolean
+  readonly isStarted: boolean
   /** The ConnectRetryCounter: attempts since the session was last stable. */
   readonly failures: number
   /** The session was established before, so the Restart State bit is clear (RFC 4724 §3). */
-  readonly known: boolean
+  readonly wasEstablished: boolean
   /** Our identifier on this connection. */
   readonly identifier?: Ip
   /** Present in `open-confirm` and `established`. */
@@ -88,7 +88,7 @@ export type Event =
   | { readonly kind: "protocol-error"; readonly error: ProtocolError }
 
 /** Returns the capabilities for our OPEN on this connection. */
-function offerOf({ config, known }: Session): CapabilityOffer {
+function offerOf({ config, wasEstablished: known }: Session): CapabilityOffer {
   const { gracefulRestart, ...offer } = config.offer ?? defaultCapabilityOffer
   if (gracefulRestart === undefined) return offer
   return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !known } }
@@ -124,9 +124,9 @@ export const stableSessionMs = 10_000
 export const createSession = (config: SessionConfig): Session => ({
   config,
   state: "idle",
-  started: false,
+  isStarted: false,
   failures: 0,
-  known: false,
+  wasEstablished: false,
 })
 
 /** Applies an event and returns the next session with its effects. `random` is uniform in 0 … 2³²−1. */
@@ -205,8 +205,8 @@ const unconnected = {
 const table: Table = {
   idle: {
     ...unconnected,
-    start: (session) => connect({ ...session, started: true }),
-    "retry-timer": (session) => (session.started ? connect(session) : [session, []]),
+    start: (session) => connect({ ...session, isStarted: true }),
+    "retry-timer": (session) => (session.isStarted ? connect(session) : [session, []]),
     "tcp-opened": ignore,
     "tcp-closed": ignore,
   },
@@ -357,7 +357,7 @@ const restartTimers = (session: Session, random: number): readonly Effect[] => [
   ...restartKeepalive(session, random),
 ]
 
-const wasKnown = ({ known, state }: Session): boolean => known || state === "established"
+const wasKnown = ({ wasEstablished: known, state }: Session): boolean => known || state === "established"
 
 /**
  * Returns true if a Cease must be a Hard Reset for the peer to remove our routes (RFC 8538 §3, §4). A configuration
@@ -377,8 +377,8 @@ function notifyAndClose(session: Session, message: Notification, reasons: string
 
 /** Closes the connection and starts the ConnectRetryTimer (RFC 4271 §8.2.2). */
 function closeAndRetry(session: Session, state: State, reason: SessionDownReason, random: number): Step {
-  const { config, started, failures } = session
-  const next: Session = { config, started, failures: failures + 1, state, known: wasKnown(session) }
+  const { config, isStarted: started, failures } = session
+  const next: Session = { config, isStarted: started, failures: failures + 1, state, wasEstablished: wasKnown(session) }
   return [
     next,
     [
@@ -391,7 +391,13 @@ function closeAndRetry(session: Session, state: State, reason: SessionDownReason
 }
 
 function stopWith(session: Session, message: Notification | undefined, first: readonly Effect[]): Step {
-  const next: Session = { config: session.config, state: "idle", started: false, failures: 0, known: wasKnown(session) }
+  const next: Session = {
+    config: session.config,
+    state: "idle",
+    isStarted: false,
+    failures: 0,
+    wasEstablished: wasKnown(session),
+  }
   const reason: SessionDownReason =
     message === undefined ? { kind: "restarting" } : { kind: "stopped", notification: message }
   return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, changed(session, next, reason)]]

@@ -37,7 +37,7 @@ export interface FrrNeighborConfig {
   /** TTL security (RFC 5082): the maximum number of hops to the neighbor. FRR accepts either this or `multihop`. */
   readonly ttlSecurityHops?: number
   /** Advertises both address families, regardless of the family of the neighbor's address. */
-  readonly bothFamilies: boolean
+  readonly hasBothFamilies: boolean
   /** Has no effect in FRR. It is kept because frr-k8s still has the field. */
   readonly disableMP: boolean
   /** Routes of the neighbor's families. Each prefix is in one group. */
@@ -81,7 +81,7 @@ export const formatNeighbourId = (at: string, vrf: string | undefined): string =
 export const listNeighbourFamilies = ({
   at,
   unnumbered,
-  bothFamilies,
+  hasBothFamilies: bothFamilies,
 }: Omit<FrrNeighborConfig, "routes">): readonly Family[] => {
   const ip = parseIp(at)
   return unnumbered || bothFamilies || ip === undefined ? ["ipv4", "ipv6"] : [getIpFamily(ip)]

@@ -92,7 +92,7 @@ function neighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
     ...(bfdProfile !== undefined && { bfdProfile }),
     ...(neighbour.gracefulRestart && { enableGracefulRestart: true }),
     ...(neighbour.disableMP && { disableMP: true }),
-    ...(neighbour.bothFamilies && { dualStackAddressFamily: true }),
+    ...(neighbour.hasBothFamilies && { dualStackAddressFamily: true }),
     ...(routes.length > 0 && { toAdvertise: toAdvertise(routes) }),
   }
 }

@@ -5,11 +5,11 @@ import { etherTypes, ethernetHeaderLength } from "../ethernet/frame.ts"
 import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
-  type AddressState,
+  type HeartbeatAddressState,
   failureCauses,
   type Heartbeat,
   heartbeatKinds,
-  precedences,
+  claimPrecedences,
   type HeartbeatSuspect,
 } from "./message.ts"
 
@@ -56,7 +56,7 @@ const nameFieldBytes = (name: string): number => fieldHeaderBytes + Buffer.byteL
 const addressFieldBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip) === "ipv4" ? 4 : 16)
 
 /** Returns how many of the first `messages` of one sender fit into a frame. The first one always does. */
-export function countFitting(messages: readonly Heartbeat[]): number {
+export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number {
   let length = fixedBytes + nameFieldBytes(messages[0]?.from ?? "")
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
     length += fieldHeaderBytes + messageBytes + nameFieldBytes(to)
@@ -69,7 +69,7 @@ export function countFitting(messages: readonly Heartbeat[]): number {
 }
 
 /**
- * Encodes messages of one sender, at most `countFitting` of them, as an Ethernet frame for the MAC `to`, or for broadcast.
+ * Encodes messages of one sender, at most `countHeartbeatsPerFrame` of them, as an Ethernet frame for the MAC `to`, or for broadcast.
  * The frame has a tag for each of `keys`, so two nodes understand each other during a key rotation if they share one key.
  */
 export function encodeHeartbeats(
@@ -99,7 +99,7 @@ export function encodeHeartbeats(
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
     for (const { ip, precedence } of message.addresses)
-      add(fields.address, precedences.indexOf(precedence), ipToBytes(ip))
+      add(fields.address, claimPrecedences.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
       const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
       add(type, cause === undefined ? noCause : failureCauses.indexOf(cause), name)
@@ -137,7 +137,7 @@ export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result
 
 type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
   suspects: HeartbeatSuspect[]
-  addresses: AddressState[]
+  addresses: HeartbeatAddressState[]
 }
 
 function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> {
@@ -175,7 +175,7 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
         omitUndefined({ name: body.toString("utf8", start, at), cause: failureCauses[code], isConfirmed }),
       )
     } else if (type === fields.address) {
-      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), precedences[code]]
+      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), claimPrecedences[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")
       message.addresses.push({ ip, precedence })
     }

@@ -3,7 +3,7 @@ import type { Ip } from "../ip.ts"
 /** The index in each of these lists is the value on the wire. */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
 export const failureCauses = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
-export const precedences = ["none", "released", "second", "disputed", "first"] as const
+export const claimPrecedences = ["none", "released", "second", "disputed", "first"] as const
 
 /** The reason why a node is considered down. */
 export type FailureCause = (typeof failureCauses)[number]
@@ -28,7 +28,7 @@ export interface Heartbeat {
   /** Nodes that do not answer the sender. An ack lists only nodes that its ping listed. */
   readonly suspects: readonly HeartbeatSuspect[]
   /** An ack lists the addresses of its ping. */
-  readonly addresses: readonly AddressState[]
+  readonly addresses: readonly HeartbeatAddressState[]
   /** In an ack: an address of the sender that the recipient should check with ARP or NDP. */
   readonly sample: Ip | undefined
 }
@@ -43,11 +43,11 @@ export interface HeartbeatSuspect {
 }
 
 /** The sender's role for one Service address. */
-export interface AddressState {
+export interface HeartbeatAddressState {
   readonly ip: Ip
   /**
    * `none`: the sender does not announce the address. `released`: it has just stopped. Otherwise it does, and ranks itself
    * behind the recipient (`second`), ahead of it (`first`), or ahead only by facts that the recipient may lack (`disputed`).
    */
-  readonly precedence: (typeof precedences)[number]
+  readonly precedence: (typeof claimPrecedences)[number]
 }

@@ -20,7 +20,7 @@ export type EncryptionError =
   | { readonly kind: "bad-padding" }
 
 /** The key and nonce with which one message is encrypted. */
-export interface Sealing {
+export interface EncryptionParameters {
   readonly key: Uint8Array
   /** 12 bytes, never used twice with the same key. */
   readonly nonce: Uint8Array
@@ -28,7 +28,7 @@ export interface Sealing {
 }
 
 /** Encrypts a message into `version | nonce | ciphertext | tag`. */
-export function encrypt(plain: Uint8Array, sealing: Sealing, additional: Uint8Array): Uint8Array {
+export function encrypt(plain: Uint8Array, sealing: EncryptionParameters, additional: Uint8Array): Uint8Array {
   const { key, nonce, version = 1 } = sealing
   const cipher = createCipheriv(algorithm(key), key, nonce)
   cipher.setAAD(additional)

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { decrypt, type EncryptionError, encrypt, type Sealing } from "./encryption.ts"
+import { decrypt, type EncryptionError, encrypt, type EncryptionParameters } from "./encryption.ts"
 import { decodeMessage, type MessageError, type PacketMessage } from "./message.ts"
 import { memberlistLimits, memberlistMessageType } from "./numbers.ts"
 import {
@@ -23,7 +23,7 @@ export interface PacketWrapping {
   readonly label: Uint8Array
   readonly compress: boolean
   readonly checksum: boolean
-  readonly sealing?: Sealing
+  readonly sealing?: EncryptionParameters
 }
 
 /** The label and keys with which received packets are checked. */

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { decrypt, type EncryptionError, encrypt, getEncryptedLength, type Sealing } from "./encryption.ts"
+import { decrypt, type EncryptionError, encrypt, getEncryptedLength, type EncryptionParameters } from "./encryption.ts"
 import {
   decodeStreamMessage,
   encodeStreamMessage,
@@ -31,7 +31,7 @@ export interface StreamWrapping {
   readonly direction: StreamDirection
   readonly label: Uint8Array
   readonly compress: boolean
-  readonly sealing?: Sealing
+  readonly sealing?: EncryptionParameters
 }
 
 export type StreamDecodeError =

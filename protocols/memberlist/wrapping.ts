@@ -28,11 +28,11 @@ export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
 }
 
 /** The complete parts of a compound message, and the number of truncated ones. */
-export interface Compound {
+export interface CompoundMessage {
   readonly parts: readonly Uint8Array[]
   readonly truncated: number
 }
-export function decodeCompound(bytes: Uint8Array): Result<Compound, WrappingError> {
+export function decodeCompound(bytes: Uint8Array): Result<CompoundMessage, WrappingError> {
   const count = bytes[1]
   if (count === undefined || bytes.length < 2 + 2 * count)
     return err({ kind: "compound-truncated", actual: bytes.length })

@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { tcpFlagBits, protocolNumbers, type TcpSegment, tcpHeaderLength } from "./packet.ts"
 
 /** The addresses and ports of a packet. */
-export type Flow = Pick<TcpSegment, "source" | "destination" | "sourcePort" | "destinationPort">
+export type TcpFlow = Pick<TcpSegment, "source" | "destination" | "sourcePort" | "destinationPort">
 
 /** A response to a port probe. */
 export type ProbeResponse =
@@ -19,7 +19,7 @@ export type ProbeResponse =
       readonly kind: "undelivered"
       readonly by: Ip
       readonly reason: string
-      readonly flow: Flow
+      readonly flow: TcpFlow
       readonly isUdp?: true
     }
 

@@ -1,4 +1,4 @@
-import { type Fabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { SimulatedSegments } from "./segment.ts"
 import type {
@@ -19,11 +19,11 @@ interface Socket {
 
 /** Simulates `DatagramPort`. Hosts are one hop apart, so the TTL does not change. */
 export class SimulatedDatagrams {
-  readonly #fabric: Fabric
+  readonly #fabric: SimulatedFabric
   readonly #segments: SimulatedSegments
   readonly #sockets = new Map<string, Socket>()
 
-  constructor(fabric: Fabric, segments: SimulatedSegments) {
+  constructor(fabric: SimulatedFabric, segments: SimulatedSegments) {
     this.#fabric = fabric
     this.#segments = segments
   }
@@ -34,11 +34,11 @@ export class SimulatedDatagrams {
         const key = `${host.name} ${at.address} ${at.port} ${at.interface ?? ""}`
         if (this.#fabric.sourceOf(host, at.address) === undefined && !isAny(at.address))
           return toNetworkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
-        if (this.#sockets.get(key)?.process.dead === false)
+        if (this.#sockets.get(key)?.process.isDead === false)
           return toNetworkFailure("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
         const socket: Socket = { host, process: host.process, at, on }
         this.#sockets.set(key, socket)
-        const isOpen = () => this.#sockets.get(key) === socket && !socket.process.dead
+        const isOpen = () => this.#sockets.get(key) === socket && !socket.process.isDead
         const value: DatagramSocket = {
           send: (bytes, to) => {
             const source = this.#fabric.sourceOf(host, at.address, to.address)
@@ -83,7 +83,7 @@ export class SimulatedDatagrams {
     for (const address of [to.address, any]) {
       for (const name of [nic, ""]) {
         const socket = this.#sockets.get(`${host.name} ${address} ${to.port} ${name}`)
-        if (socket?.process.dead === false) return socket
+        if (socket?.process.isDead === false) return socket
       }
     }
     return undefined

@@ -1,4 +1,4 @@
-import { type NetworkConditions, Fabric, type NetworkControl } from "./network.ts"
+import { type NetworkConditions, SimulatedFabric, type NetworkControl } from "./network.ts"
 import { SimulatedDatagrams } from "./datagrams.ts"
 import { SimulationScheduler } from "./schedule.ts"
 import { type SimulatedInterface, SimulatedSegments } from "./segment.ts"
@@ -43,7 +43,7 @@ export interface Simulator {
 /** Creates a deterministic simulator. Simulators are independent of each other. */
 export function simulate(seed: number, options: SimulatorOptions = {}): Simulator {
   const schedule = new SimulationScheduler(seed, options.maxSteps)
-  const fabric = new Fabric(schedule, { delayMs: [0.2, 2], loss: 0, ...options.network })
+  const fabric = new SimulatedFabric(schedule, { delayMs: [0.2, 2], loss: 0, ...options.network })
   const udp = new SimulatedUdp(fabric)
   const tcp = new SimulatedTcp(fabric)
   const segments = new SimulatedSegments(fabric)
@@ -90,20 +90,20 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
       },
       kill(name) {
         const host = fabric.named(name)
-        host.process.dead = true
-        host.powered = false
+        host.process.isDead = true
+        host.isPoweredOn = false
       },
       killProcess(name) {
-        fabric.named(name).process.dead = true
+        fabric.named(name).process.isDead = true
       },
       pause(name, scope = "machine") {
         const host = fabric.named(name)
-        host.process.paused = true
-        host.kernelAwake = scope === "process"
+        host.process.isPaused = true
+        host.isKernelRunning = scope === "process"
       },
       resume(name) {
         const host = fabric.named(name)
-        host.kernelAwake = true
+        host.isKernelRunning = true
         schedule.resume(host.process)
       },
       setLink: (name, networkInterface, up) => segments.setLink(name, networkInterface, up),

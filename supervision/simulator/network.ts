@@ -15,9 +15,9 @@ export interface SimulatedHost {
   process: SimulatedProcess
   nextPort: number
   /** False after a power loss. It stays true if only the process has died. */
-  powered: boolean
+  isPoweredOn: boolean
   /** False while the whole machine is paused, and true if only the process is. */
-  kernelAwake: boolean
+  isKernelRunning: boolean
 }
 
 /** A class of traffic that can be partitioned separately: UDP and TCP, or raw Ethernet frames. */
@@ -47,7 +47,7 @@ export interface NetworkControl {
 }
 
 /** The simulated hosts and the reachability between them. */
-export class Fabric {
+export class SimulatedFabric {
   readonly schedule: SimulationScheduler
   readonly hosts = new Map<string, SimulatedHost>()
   conditions: NetworkConditions
@@ -64,16 +64,16 @@ export class Fabric {
   boot(name: string, addresses: readonly string[] | undefined): SimulatedHost {
     const before = this.hosts.get(name)
     if (before !== undefined) {
-      before.process.dead = true
-      before.powered = false
+      before.process.isDead = true
+      before.isPoweredOn = false
     }
     const host: SimulatedHost = {
       name,
       addresses: addresses ?? before?.addresses ?? [`10.0.0.${this.hosts.size + 1}`],
-      process: { host: name, dead: false, paused: false, held: [] },
+      process: { host: name, isDead: false, isPaused: false, held: [] },
       nextPort: 49_152,
-      powered: true,
-      kernelAwake: true,
+      isPoweredOn: true,
+      isKernelRunning: true,
     }
     for (const address of host.addresses) {
       const owner = this.#byAddress.get(address)
@@ -123,13 +123,13 @@ export class Fabric {
     if (a === b) return true
     if (this.#losses.get(`${a.name}>${b.name}`) === 1) return false
     const cuts = this.#cuts[plane]
-    if (!b.powered || cuts.size === 0) return b.powered
+    if (!b.isPoweredOn || cuts.size === 0) return b.isPoweredOn
     return ![pair(a.name, b.name), pair(a.name, "*"), pair(b.name, "*")].some((cut) => cuts.has(cut))
   }
 
   /** Returns true if the host's kernel is running. */
   answers(host: SimulatedHost): boolean {
-    return host.powered && host.kernelAwake
+    return host.isPoweredOn && host.isKernelRunning
   }
 
   delayMs(a: SimulatedHost, b: SimulatedHost): number {

@@ -4,8 +4,8 @@ import type { Cancel, Random } from "../environment.ts"
 /** One run of a host's process. Its tasks are held while it is paused and dropped when it dies. */
 export interface SimulatedProcess {
   readonly host: string
-  dead: boolean
-  paused: boolean
+  isDead: boolean
+  isPaused: boolean
   readonly held: (() => void)[]
 }
 
@@ -66,13 +66,13 @@ export class SimulationScheduler {
 
   /** Runs the callback now, defers it if the process is paused, or drops it if the process is dead. */
   enter(process: SimulatedProcess, run: () => void): void {
-    if (process.dead) return
-    if (process.paused) process.held.push(run)
+    if (process.isDead) return
+    if (process.isPaused) process.held.push(run)
     else run()
   }
 
   resume(process: SimulatedProcess): void {
-    process.paused = false
+    process.isPaused = false
     for (const run of process.held.splice(0)) this.defer(process, "resumed", run)
   }
 

@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net"
-import { type Fabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { Cancel, NetworkInterface, PacketFilter, PacketHandlers, PacketPort } from "../environment.ts"
 
@@ -32,13 +32,13 @@ interface Socket {
 
 /** Simulates Ethernet segments. A frame reaches every interface that it is addressed to, except the sender. */
 export class SimulatedSegments {
-  readonly #fabric: Fabric
+  readonly #fabric: SimulatedFabric
   readonly #nics = new Map<string, Nic[]>()
   readonly #sockets = new Set<Socket>()
   readonly #watchers = new Map<string, Set<() => void>>()
   #macs = 0
 
-  constructor(fabric: Fabric) {
+  constructor(fabric: SimulatedFabric) {
     this.#fabric = fabric
   }
 
@@ -99,8 +99,8 @@ export class SimulatedSegments {
     const envelope = read(frame)
     for (const socket of this.#sockets) {
       const { nic, process } = socket
-      if (process.dead) this.#sockets.delete(socket)
-      if (process.dead || nic === from || nic.segment !== from.segment || !isFor(socket, envelope)) continue
+      if (process.isDead) this.#sockets.delete(socket)
+      if (process.isDead || nic === from || nic.segment !== from.segment || !isFor(socket, envelope)) continue
       if (this.#fabric.shouldDrop(from.host, nic.host)) continue
       schedule.after(undefined, this.#fabric.delayMs(from.host, nic.host), "frame", () => {
         if (!nic.up || !this.#fabric.reaches(from.host, nic.host, "frames")) return
@@ -124,8 +124,9 @@ export class SimulatedSegments {
       if (to !== "ffffffffffff" && to !== hex(nic.mac)) continue
       if (this.#fabric.shouldDrop(from.host, nic.host)) continue
       this.#fabric.schedule.after(undefined, this.#fabric.delayMs(from.host, nic.host), "kernel", () => {
-        const there = nic.up && this.#fabric.reaches(from.host, nic.host, "frames") && this.#fabric.answers(nic.host)
-        if (there) this.#send(nic, arpReply(frame, nic.mac))
+        const isReachable =
+          nic.up && this.#fabric.reaches(from.host, nic.host, "frames") && this.#fabric.answers(nic.host)
+        if (isReachable) this.#send(nic, arpReply(frame, nic.mac))
       })
     }
   }

@@ -1,4 +1,4 @@
-import { type Fabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { Endpoint, ListenHandlers, Network, NetworkError, TcpConnection, TcpHandlers } from "../environment.ts"
 
@@ -14,10 +14,10 @@ interface Listener {
 
 /** Simulates TCP between hosts. Loss and partitions delay the data, and end the connection after a minute. */
 export class SimulatedTcp {
-  readonly #fabric: Fabric
+  readonly #fabric: SimulatedFabric
   readonly #listeners = new Map<string, Listener>()
 
-  constructor(fabric: Fabric) {
+  constructor(fabric: SimulatedFabric) {
     this.#fabric = fabric
   }
 
@@ -28,7 +28,7 @@ export class SimulatedTcp {
       const local: Endpoint = { address: at.address, port: at.port === 0 ? host.nextPort++ : at.port }
       const key = `${host.name} ${local.address} ${local.port}`
       const before = this.#listeners.get(key)
-      if (before !== undefined && !before.process.dead)
+      if (before !== undefined && !before.process.isDead)
         return Promise.resolve(toNetworkFailure("EADDRINUSE", `TCP ${local.address} port ${local.port} is in use`))
       const listener: Listener = { host, process: host.process, on }
       this.#listeners.set(key, listener)
@@ -66,13 +66,13 @@ export class SimulatedTcp {
     const target = this.#fabric.hostOf(to.address)
     const delayMs = target === undefined ? retryMs : this.#fabric.delayMs(side.host, target)
     schedule.after(undefined, delayMs, "tcp", () => {
-      if (side.closed || side.process.dead) return
+      if (side.closed || side.process.isDead) return
       const answered = target !== undefined && this.#fabric.reaches(target, side.host, "sockets")
       if (!answered || !passes(this.#fabric, side.host, target))
         return void schedule.after(undefined, retryMs, "tcp", () => this.#sendSyn(side, to))
-      if (target.process.dead) return this.#accept(side, to, target)
+      if (target.process.isDead) return this.#accept(side, to, target)
       // The kernel completes or refuses the handshake even while the process is paused.
-      if (target.process.paused && this.#fabric.answers(target)) {
+      if (target.process.isPaused && this.#fabric.answers(target)) {
         if (this.#find(to) === undefined) return this.#accept(side, to, target)
         schedule.after(side.process, this.#fabric.delayMs(target, side.host), "tcp answer", () => side.open())
       }
@@ -105,7 +105,7 @@ export class SimulatedTcp {
     const listener =
       this.#listeners.get(`${host.name} ${to.address} ${to.port}`) ??
       this.#listeners.get(`${host.name} ${any} ${to.port}`)
-    return listener?.process.dead === false ? listener : undefined
+    return listener?.process.isDead === false ? listener : undefined
   }
 }
 
@@ -121,14 +121,14 @@ class Side implements TcpConnection {
   peer: Side | undefined
   opening: (() => void) | undefined
   closed = false
-  readonly #fabric: Fabric
+  readonly #fabric: SimulatedFabric
   #opened = false
   #ended = false
   #peerEnded = false
   readonly #out: Segment[] = []
   #sending = false
 
-  constructor(fabric: Fabric, host: SimulatedHost, local: Endpoint, remote: Endpoint) {
+  constructor(fabric: SimulatedFabric, host: SimulatedHost, local: Endpoint, remote: Endpoint) {
     this.#fabric = fabric
     this.host = host
     this.process = host.process
@@ -187,14 +187,15 @@ class Side implements TcpConnection {
     const delayMs = this.#fabric.delayMs(this.host, peer.host) + (failingSinceMs === undefined ? 0 : retryMs)
     schedule.after(undefined, delayMs, "tcp", () => {
       this.#sending = false
-      if (this.process.dead) return
+      if (this.process.isDead) return
       const target = this.#fabric.named(peer.host.name)
       if (!passes(this.#fabric, this.host, target)) {
         const sinceMs = failingSinceMs ?? schedule.nowMs
         if (schedule.nowMs - sinceMs < giveUpMs) return this.#pump(sinceMs)
         return this.close({ code: "ETIMEDOUT", message: `${this.remote.address} does not answer any more` })
       }
-      if (peer.process.dead) return this.close({ code: "ECONNRESET", message: `${this.remote.address} has restarted` })
+      if (peer.process.isDead)
+        return this.close({ code: "ECONNRESET", message: `${this.remote.address} has restarted` })
       const flight = this.#out.splice(0)
       schedule.enter(peer.process, () => {
         for (const segment of flight) peer.#receive(segment)
@@ -231,6 +232,6 @@ class Side implements TcpConnection {
   }
 }
 
-function passes(fabric: Fabric, from: SimulatedHost, to: SimulatedHost): boolean {
+function passes(fabric: SimulatedFabric, from: SimulatedHost, to: SimulatedHost): boolean {
   return fabric.reaches(from, to, "sockets") && !fabric.shouldDrop(from, to)
 }

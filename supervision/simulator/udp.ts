@@ -1,4 +1,4 @@
-import { type Fabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { Endpoint, Network, UdpHandlers, UdpPort } from "../environment.ts"
 
@@ -10,10 +10,10 @@ interface Socket {
 
 /** Simulates UDP between hosts. Datagrams can be delayed, reordered or lost, but not corrupted or duplicated. */
 export class SimulatedUdp {
-  readonly #fabric: Fabric
+  readonly #fabric: SimulatedFabric
   readonly #sockets = new Map<string, Socket>()
 
-  constructor(fabric: Fabric) {
+  constructor(fabric: SimulatedFabric) {
     this.#fabric = fabric
   }
 
@@ -25,11 +25,11 @@ export class SimulatedUdp {
         return Promise.resolve(toNetworkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`))
       const key = `${host.name} ${local.address} ${port}`
       const before = this.#sockets.get(key)
-      if (before !== undefined && !before.process.dead)
+      if (before !== undefined && !before.process.isDead)
         return Promise.resolve(toNetworkFailure("EADDRINUSE", `UDP ${local.address} port ${port} is in use`))
       const socket: Socket = { host, process: host.process, on }
       this.#sockets.set(key, socket)
-      const isOpen = () => this.#sockets.get(key) === socket && !socket.process.dead
+      const isOpen = () => this.#sockets.get(key) === socket && !socket.process.isDead
       const value: UdpPort = {
         local,
         send: (bytes, to) => {
@@ -65,6 +65,6 @@ export class SimulatedUdp {
     const any = to.address.includes(":") ? "::" : "0.0.0.0"
     const socket =
       this.#sockets.get(`${host.name} ${to.address} ${to.port}`) ?? this.#sockets.get(`${host.name} ${any} ${to.port}`)
-    return socket?.process.dead === false ? socket : undefined
+    return socket?.process.isDead === false ? socket : undefined
   }
 }

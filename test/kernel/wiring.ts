@@ -1,9 +1,9 @@
 import type { Host, LabLayout } from "../../lab/layout.ts"
-import { runIpBatch, run } from "../../lab/run.ts"
+import { runIpBatch, runProgram } from "../../lab/run.ts"
 
 /** Runs a shell script in the network namespace of `host` and returns its output. @throws if a command fails. */
 export async function shell(host: Host, script: string): Promise<string> {
-  const result = await run("ip", ["netns", "exec", host.namespace, "sh", "-ec", script], { timeoutMs: 60_000 })
+  const result = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", script], { timeoutMs: 60_000 })
   if (result.code !== 0) throw new Error(`${host.name}: ${script}: ${result.error}`)
   return result.out.trim()
 }

@@ -1,12 +1,12 @@
 import type { AllocationTable, AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
-import type { SharingTerms } from "../../decisions/allocation/pool-allocator.ts"
+import type { SharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Family, getIpFamily, type Ip, ipFromNumber } from "../../protocols/ip.ts"
 
 interface Entry {
   readonly pool: string
-  readonly terms: SharingTerms
+  readonly terms: SharingConstraints
   readonly addresses: readonly Ip[]
 }
 
@@ -54,7 +54,7 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     return this.#walk(pool, getIpFamily(ip)).includes(ip)
   }
 
-  may(terms: SharingTerms, ip: Ip): boolean {
+  may(terms: SharingConstraints, ip: Ip): boolean {
     const others = this.entries.filter((e) => e.terms.key !== terms.key && e.addresses.includes(ip))
     return others.every(
       ({ terms: other }) =>
@@ -65,7 +65,7 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     )
   }
 
-  #first(pool: Pool, terms: SharingTerms, family: Family): Ip[] {
+  #first(pool: Pool, terms: SharingConstraints, family: Family): Ip[] {
     return this.#walk(pool, family)
       .filter((ip) => this.may(terms, ip))
       .slice(0, 1)

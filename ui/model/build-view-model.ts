@@ -131,8 +131,8 @@ const sessionName = ({ node, router }: Pick<SessionModel, "node" | "router">): s
 function readinessOf(pods: readonly JsonObject[], component: "speaker" | "controller"): ReadonlyMap<string, boolean> {
   const nodes = new Map<string, boolean>()
   for (const pod of pods) {
-    const [ours] = selectDaemonPods([pod])
-    if (ours?.component === component) nodes.set(ours.node, nodes.get(ours.node) === true || isReady(pod))
+    const [own] = selectDaemonPods([pod])
+    if (own?.component === component) nodes.set(own.node, nodes.get(own.node) === true || isReady(pod))
   }
   return nodes
 }

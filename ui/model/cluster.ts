@@ -4,7 +4,7 @@ import type { ClusterSelection } from "../../admin/connect/cluster.ts"
 import { findDaemons, type FoundDaemons } from "../../admin/connect/daemons.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { Takeovers } from "./takeovers.ts"
+import { TakeoverTracker } from "./takeovers.ts"
 import { watchObjects } from "./follow.ts"
 import { followHistory, type FollowedHistory } from "./history.ts"
 import type { ViewModel } from "./view-model.ts"
@@ -50,7 +50,7 @@ export function followCluster(
     isLab: place.lab !== undefined,
     ...(filters.length > 0 && { isInScope: createScopeFilter(scope) }),
   }
-  const takeovers = new Takeovers(changed)
+  const takeovers = new TakeoverTracker(changed)
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
     if (object?.["kind"] === "ServiceL2Status") takeovers.written(addressesOf(objects, object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")

@@ -3,7 +3,7 @@ import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { metallbCollection, silentNodeCollection } from "../../kubernetes/client/collections.ts"
-import { type Feed, startFeed } from "../../kubernetes/client/feed.ts"
+import { type Informer, startInformer } from "../../kubernetes/client/informer.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { noLog } from "../../kubernetes/client/log.ts"
 import { systemClock } from "../../kubernetes/client/time.ts"
@@ -38,7 +38,7 @@ export function watchObjects(
   const feeds = [...essential, ...useful, ...reports].map((collection) => {
     const { apiVersion, kind } = collection
     const keep = (object: JsonObject): JsonObject => ({ ...object, apiVersion, kind })
-    const feed = startFeed({ cluster, collection, keep, log: noLog, time: systemClock })
+    const feed = startInformer({ cluster, collection, keep, log: noLog, time: systemClock })
     feed.listen({
       changed(key, object) {
         const id = idOf(kind, key)
@@ -76,7 +76,7 @@ function idOf(kind: string, key: string): string {
   return toObjectKey({ kind, namespace, name })
 }
 
-function readErrorOf({ connection, listed }: Feed<JsonObject>): readonly string[] {
+function readErrorOf({ connection, listed }: Informer<JsonObject>): readonly string[] {
   if (connection.kind !== "lost") return []
   return [listed ? `${connection.reason}. The data shown may be out of date` : connection.reason]
 }

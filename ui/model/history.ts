@@ -2,7 +2,12 @@ import { mentionsAny } from "../../actors/history/entry.ts"
 import { mergeHistories, type SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import { reconstructState } from "../../actors/history/historical-state.ts"
 import { toTimelineEvents } from "./events.ts"
-import { withAddresses, tryFetchHistory, type HistoryResponse, filterByService } from "../../admin/history.ts"
+import {
+  expandSubjectToAddresses,
+  tryFetchHistory,
+  type HistoryResponse,
+  filterByService,
+} from "../../admin/history.ts"
 import type { Daemon, FoundDaemons } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimateFullInMs } from "./forecast.ts"
@@ -44,7 +49,7 @@ export function followHistory(
   find: () => Promise<FoundDaemons>,
   onEntries: (pending: readonly SourcedHistoryEntry[]) => void,
 ): FollowedHistory {
-  const beganMs = Date.now()
+  const startMs = Date.now()
   const following = new Set<string>()
   /** The continuation token of each daemon. */
   const next = new Map<string, string>()
@@ -104,7 +109,7 @@ export function followHistory(
     const merged = mergeHistories(pending)
     pending = []
     entries = [...entries, ...merged].toSorted((a, b) => a.atMs - b.atMs).slice(-maxKept)
-    onEntries(merged.filter(({ atMs }) => atMs > beganMs))
+    onEntries(merged.filter(({ atMs }) => atMs > startMs))
   }
 
   void discover()
@@ -132,7 +137,7 @@ export function followHistory(
 }
 
 function findEntries(name: string, entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
-  const names = withAddresses(name, entries)
+  const names = expandSubjectToAddresses(name, entries)
   return filterByService(name, entries).filter((entry) => entry.by === name || mentionsAny(entry, names))
 }
 

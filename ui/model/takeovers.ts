@@ -10,7 +10,7 @@ export interface Layer2Announcer {
 }
 
 /** Tracks fail-overs from the speakers' histories. The status objects follow about 5 s later, when gossip has converged. */
-export class Takeovers {
+export class TakeoverTracker {
   readonly #answering = new Map<string, Layer2Announcer>()
   readonly #changed: () => void
 

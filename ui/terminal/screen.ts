@@ -60,7 +60,7 @@ function body(content: ScreenContent, state: ViewState, size: TerminalSize): Fra
     return { lines: help(content).map((line) => truncateLine(line, size.columns)), from: state.from }
   if (model === undefined) return { lines: [dim("Reading the cluster …")], from: 0 }
   const problems = problemLines(model, state, size.columns)
-  if (!state.onlyProblems) return overview(content, model, problems, state, size)
+  if (!state.isProblemsOnly) return overview(content, model, problems, state, size)
   const { visible, from, position } = scroll(problems, state.from, size.rows - 1)
   return { lines: [dim(`PROBLEMS${position}`), ...(problems.length === 0 ? ["None found."] : visible)], from }
 }
@@ -205,7 +205,11 @@ function scroll<T>(all: readonly T[], wanted: number, count: number) {
 
 function footer({ keys = [] }: ScreenContent, state: ViewState, width: number): string {
   if (state.isTyping) return truncateLine(`filter: ${state.filter}▏  Enter: keep  Esc: clear`, width)
-  const optional = [...keys.map((key) => key.join(" ")), "↑↓ scroll", state.onlyProblems ? "p overview" : "p problems"]
+  const optional = [
+    ...keys.map((key) => key.join(" ")),
+    "↑↓ scroll",
+    state.isProblemsOnly ? "p overview" : "p problems",
+  ]
   const line = () =>
     [...optional, state.filter === "" ? "/ filter" : `/ filter: ${state.filter}`, "? help", "q quit"].join("  ")
   while (optional.length > 0 && line().length > width) optional.pop()

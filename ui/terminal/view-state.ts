@@ -4,7 +4,7 @@ export interface ViewState {
   readonly filter: string
   /** True while the user edits the filter. */
   readonly isTyping: boolean
-  readonly onlyProblems: boolean
+  readonly isProblemsOnly: boolean
   readonly isHelpShown: boolean
   /** Index of the first visible row. */
   readonly from: number
@@ -14,7 +14,7 @@ export interface ViewState {
 export const initialViewState: ViewState = {
   filter: "",
   isTyping: false,
-  onlyProblems: false,
+  isProblemsOnly: false,
   isHelpShown: false,
   from: 0,
 }
@@ -34,7 +34,7 @@ export function applyKey(state: ViewState, key: string): ViewState | undefined {
     case "/":
       return { ...state, isTyping: true, isHelpShown: false }
     case "p":
-      return { ...state, onlyProblems: !state.onlyProblems, from: 0 }
+      return { ...state, isProblemsOnly: !state.isProblemsOnly, from: 0 }
     case "?":
       return { ...state, isHelpShown: !state.isHelpShown }
     case "escape":

@@ -11,7 +11,7 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { followCluster } from "../model/cluster.ts"
 import type { Experiment, ViewModel } from "../model/view-model.ts"
-import { startUpdates } from "./updates.ts"
+import { startViewModelUpdates } from "./updates.ts"
 import type { DashboardContent } from "./server.ts"
 import type { ServiceScope } from "../../admin/connect/select-services.ts"
 
@@ -34,7 +34,7 @@ interface FollowedContent extends DashboardContent {
 }
 
 /** Starts watching a cluster, and returns the handlers for the page's requests. */
-export async function startContent(cluster: Cluster, options: ContentOptions): Promise<FollowedContent> {
+export async function startDashboardContent(cluster: Cluster, options: ContentOptions): Promise<FollowedContent> {
   const { troupeNamespace: installNamespace, lbClass, experiments, ...named } = options
   let explain: ReturnType<typeof createExplainer> | undefined
   const followed = followCluster(
@@ -52,7 +52,7 @@ export async function startContent(cluster: Cluster, options: ContentOptions): P
   })
   const draw = (): ViewModel =>
     experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
-  const updates = startUpdates(draw)
+  const updates = startViewModelUpdates(draw)
   return {
     model: updates.after,
     past: past.getTimeline,

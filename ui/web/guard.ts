@@ -8,8 +8,8 @@ import { type HandlerResponse, type RequestHead, textResponse } from "../../daem
 export function checkRequest({ path, header }: RequestHead, port: number, token: string): HandlerResponse | undefined {
   const host = header("host")
   // Browsers omit port 80 from the Host header.
-  const isOurs = (name: string) => host === `${name}:${port}` || (port === 80 && host === name)
-  if (!["127.0.0.1", "localhost"].some(isOurs)) return textResponse("open this page as http://127.0.0.1", 403)
+  const isOwn = (name: string) => host === `${name}:${port}` || (port === 80 && host === name)
+  if (!["127.0.0.1", "localhost"].some(isOwn)) return textResponse("open this page as http://127.0.0.1", 403)
   const origin = header("origin")
   if (origin !== "" && origin !== `http://${host}`) return textResponse("cross-origin requests are not allowed", 403)
   // Static files contain no cluster data.

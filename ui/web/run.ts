@@ -2,7 +2,7 @@ import { once } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import { serviceCollection } from "../../kubernetes/client/collections.ts"
-import { startContent, type ContentOptions } from "./content.ts"
+import { startDashboardContent, type ContentOptions } from "./content.ts"
 import { serveDashboard } from "./server.ts"
 
 export interface DashboardRunOptions extends ContentOptions {
@@ -28,7 +28,7 @@ export function runDashboard(
       query: { limit: 1 },
     })
     if (!listed.ok) throw new UserError(`cannot list services: ${listed.error.message}`)
-    const content = await startContent(cluster, options)
+    const content = await startDashboardContent(cluster, options)
     try {
       const dashboard = await serveDashboard(content, port)
       opened(dashboard.address)

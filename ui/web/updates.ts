@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { ViewModel, ServiceModel, ViewModelUpdate } from "../model/view-model.ts"
 
 /** Publishes versions of the view model to long-polling clients. */
-export interface Updates {
+export interface ViewModelUpdates {
   /** Schedules a rebuild. */
   readonly touch: () => void
   /**
@@ -18,7 +18,7 @@ const debounceMs = 20
 const pollTimeoutMs = 20_000
 
 /** Publishes the view models that `build` returns. The first is built after `touch`. */
-export function startUpdates(build: () => ViewModel): Updates {
+export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates {
   const waiting = new Set<() => void>()
   let version = 0
   let newest: Snapshot | undefined
@@ -28,11 +28,11 @@ export function startUpdates(build: () => ViewModel): Updates {
   let isTouched = false
 
   function renew(): void {
-    const beganMs = performance.now()
+    const startMs = performance.now()
     const snapshot = toSnapshot(build())
     const changes = changesSince(newest, snapshot)
     // Spend at most a third of the time on rebuilds.
-    timer = setTimeout(rest, Math.max(debounceMs, 2 * (performance.now() - beganMs)))
+    timer = setTimeout(rest, Math.max(debounceMs, 2 * (performance.now() - startMs)))
     if (changes === undefined) return
     version++
     newest = snapshot

@@ -26,7 +26,7 @@ const results = new WeakMap<ProbeContext, Promise<ProbeResult<readonly Resolutio
  * Finds the hosts that answer ARP or NDP for the Service's addresses. A healthy address costs one request on each segment.
  * The probe runs once for each context, so the ingress probe reuses its result.
  */
-export function probeAnswerers(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
+export function probeAddressResolution(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
   const result = results.get(context) ?? probeAll(context)
   results.set(context, result)
   return result

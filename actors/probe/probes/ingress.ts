@@ -5,7 +5,7 @@ import { probePorts } from "../handshakes.ts"
 import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
 import { openResolver, findSourceAddress } from "../resolver.ts"
 import { resolveNextHopMac, findRouterPath, selectSourceAddress } from "../router-path.ts"
-import { probeAnswerers } from "./answerers.ts"
+import { probeAddressResolution } from "./answerers.ts"
 
 const maxMacs = 8
 
@@ -17,7 +17,7 @@ interface NextHop {
 
 /** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
 export async function probeIngress(context: ProbeContext): Promise<ProbeResult<readonly PortObservation[]>> {
-  const answerers = await probeAnswerers(context)
+  const answerers = await probeAddressResolution(context)
   if (!("observation" in answerers)) return answerers
   const nextHops = answerers.observation.flatMap((answer): NextHop[] => {
     const link = context.links.find(({ name }) => name === answer.interface)
@@ -79,10 +79,10 @@ export const probePortsWithRetry: typeof probePorts = async (link, target, conte
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
   const opened = openResolver(link, "ipv4", context)
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
-  const again = await probePorts(link, target, context)
-  if (!("observation" in again)) return again
+  const retried = await probePorts(link, target, context)
+  if (!("observation" in retried)) return retried
   // Keep the results of the first round, because ICMP errors are rate-limited and may not be repeated.
   return toProbeSuccess(
-    probed.observation.map((first, i) => (first.outcome === "silent" ? (again.observation[i] ?? first) : first)),
+    probed.observation.map((first, i) => (first.outcome === "silent" ? (retried.observation[i] ?? first) : first)),
   )
 }

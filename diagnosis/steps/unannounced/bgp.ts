@@ -1,7 +1,7 @@
 import { type BgpReason, describeBgpReason } from "../../../decisions/announcement/bgp.ts"
 import type { ExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
-import type { Finding } from "../../diagnosis.ts"
+import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { findMisplacedResource } from "../../misplaced.ts"
 import { formatList } from "../../words.ts"
@@ -12,7 +12,7 @@ import { listBgpReasons } from "./reasons.ts"
 export function explainNoBgp(
   input: DiagnosisInput,
   verdicts: readonly ServiceVerdict[],
-): Omit<Finding, "effect"> | undefined {
+): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool, announced } = input
   const reasons = verdicts.flatMap(listBgpReasons)
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
@@ -51,7 +51,7 @@ export function explainNoBgp(
   return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }
 
-function noPeer(input: DiagnosisInput): Omit<Finding, "effect" | "measured"> {
+function noPeer(input: DiagnosisInput): Omit<DiagnosisFinding, "effect" | "measured"> {
   const { pool, peers, installNamespace } = input
   const [dangling] = (pool?.bgpAdvertisements ?? []).flatMap(({ name, peers: named }) =>
     named.filter((peer) => !peers.includes(peer)).map((peer) => ({ name, peer })),

@@ -1,6 +1,6 @@
 import { listServingEndpoints } from "../../../decisions/announcement/endpoints.ts"
 import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
-import type { Finding } from "../../diagnosis.ts"
+import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { findMisplacedResource } from "../../misplaced.ts"
 import { pluralize, deduplicate } from "../../words.ts"
@@ -8,7 +8,7 @@ import { explainNoBgp } from "./bgp.ts"
 import { explainMissingInterface, explainNoLayer2 } from "./layer2.ts"
 
 /** Explains why no node announces the Service. Of several causes, returns the one to fix first. */
-export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect"> {
+export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
   const { announced, endpoints, installNamespace, pool, configurationErrors, silentSpeakers, service } = input
   const verdicts = [...announced.verdicts.values()]
   if (verdicts.length === 0) {
@@ -55,7 +55,7 @@ export function explainUnannounced(input: DiagnosisInput): Omit<Finding, "effect
       }
 }
 
-const notInForce = ({ configurationErrors, installNamespace }: DiagnosisInput): Omit<Finding, "effect"> => ({
+const notInForce = ({ configurationErrors, installNamespace }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
   cause: "configuration-not-in-force",
   reasons: "the configuration is invalid, and the last valid one does not announce the address",
   measured: "the speakers use the last valid configuration",
@@ -63,7 +63,7 @@ const notInForce = ({ configurationErrors, installNamespace }: DiagnosisInput): 
   fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
 })
 
-function foreignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<Finding, "effect"> {
+function foreignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<DiagnosisFinding, "effect"> {
   if (input.configurationErrors.length > 0) return notInForce(input)
   return {
     cause: "address-in-no-pool",
@@ -73,7 +73,7 @@ function foreignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<Fi
   }
 }
 
-function noEndpoint({ endpoints, service }: DiagnosisInput): Omit<Finding, "effect"> {
+function noEndpoint({ endpoints, service }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
   const selector = Object.entries(service.selector).map(([key, value]) => `${key}=${value}`)
   const pods = `kubectl -n ${service.namespace} get pods${selector.length === 0 ? "" : ` -l ${selector.join(",")}`}`
   if (endpoints.length === 0)

@@ -1,6 +1,6 @@
 import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
-import type { Finding } from "../../diagnosis.ts"
+import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { formatList } from "../../words.ts"
 import { describeMissingInterface } from "../interfaces.ts"
@@ -8,7 +8,7 @@ import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2Reasons } from "./reasons.ts"
 
 /** Finds an elected node that has none of the named interfaces. */
-export function explainMissingInterface(input: DiagnosisInput): Omit<Finding, "effect"> | undefined {
+export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> | undefined {
   const found = [...input.announced.verdicts].flatMap(([node, verdict]) =>
     listLayer2Reasons(verdict).flatMap((reason) =>
       reason.rule === "interfaces-missing" ? [{ node, missing: reason.interfaces }] : [],
@@ -23,7 +23,7 @@ export function explainMissingInterface(input: DiagnosisInput): Omit<Finding, "e
 export function explainNoLayer2(
   input: DiagnosisInput,
   verdicts: readonly ServiceVerdict[],
-): Omit<Finding, "effect"> | undefined {
+): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool } = input
   const reasons = verdicts.flatMap(listLayer2Reasons)
   const has = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)

@@ -1,6 +1,6 @@
 import { describeExclusion, type ExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import { canServe, hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
-import type { DiagnosisCause, Finding } from "../../diagnosis.ts"
+import type { DiagnosisCause, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { formatList, deduplicate, conjugate } from "../../words.ts"
 
@@ -41,7 +41,7 @@ export function explainIneligibleNodes(
   input: DiagnosisInput,
   all: ReadonlyMap<string, ExclusionReason>,
   advertisements: "l2advertisements" | "bgpadvertisements",
-): Omit<Finding, "effect"> {
+): Omit<DiagnosisFinding, "effect"> {
   const dropped = relevantNodes(input, all)
   const found = new Set([...dropped.values()].map((evidence) => droppedCauses[key(evidence)]))
   const [cause = "no-speaker"] = deduplicate(Object.values(droppedCauses)).filter((one) => found.has(one))
@@ -71,7 +71,7 @@ function wordsFor(
   cause: NodeCause,
   nodes: readonly string[],
   advertisements: string,
-): Pick<Finding, "reasons" | "fix"> {
+): Pick<DiagnosisFinding, "reasons" | "fix"> {
   const [node = ""] = nodes
   switch (cause) {
     case "no-local-endpoint":

@@ -8,7 +8,7 @@ import type {
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Collection, metallbCollection } from "../collections.ts"
-import type { Feed } from "../feed.ts"
+import type { Informer } from "../informer.ts"
 import type { JsonObject } from "../json.ts"
 import type { ClientLog } from "../log.ts"
 import { toResourceFacts } from "./resource.ts"
@@ -28,7 +28,7 @@ export const configurationCollections = (namespace: string) =>
   >
 
 type Resources = ReturnType<typeof configurationCollections>
-export type ResourceFeeds = { readonly [K in keyof Resources]: Feed<ResourceFacts> }
+export type ResourceInformers = { readonly [K in keyof Resources]: Informer<ResourceFacts> }
 
 /**
  * Returns the cache converter of a custom resource. An object that violates the schema is logged, and its last valid
@@ -47,10 +47,10 @@ export function createResourceReader({ kind }: Collection<ConfigurationKind>, lo
 }
 
 export function toConfigurationFacts(
-  resources: ResourceFeeds,
-  nodes: Feed<NodeFacts>,
-  namespaces: Feed<NamespaceFacts>,
-  secrets: Feed<SecretFacts> | undefined,
+  resources: ResourceInformers,
+  nodes: Informer<NodeFacts>,
+  namespaces: Informer<NamespaceFacts>,
+  secrets: Informer<SecretFacts> | undefined,
 ): ConfigurationFacts {
   return omitUndefined({
     pools: all(resources.pools),
@@ -66,5 +66,5 @@ export function toConfigurationFacts(
 }
 
 /** The cast is safe, because each spec was validated against its schema. */
-const all = <Spec>(feed: Feed<ResourceFacts>) =>
-  [...feed.values.values()] as ResourceFacts<unknown>[] as ResourceFacts<Spec>[]
+const all = <Spec>(informer: Informer<ResourceFacts>) =>
+  [...informer.values.values()] as ResourceFacts<unknown>[] as ResourceFacts<Spec>[]

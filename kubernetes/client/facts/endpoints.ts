@@ -11,13 +11,13 @@ import {
 } from "../json.ts"
 
 /** One EndpointSlice: part of a Service's endpoints. */
-export interface SliceFacts {
+export interface EndpointSliceFacts {
   readonly service: ServiceKey
   readonly endpoints: readonly Endpoint[]
 }
 
 /** Converts an EndpointSlice to facts. Returns undefined if it lacks the service-name label. */
-export function toSliceFacts(slice: JsonObject): SliceFacts | undefined {
+export function toEndpointSliceFacts(slice: JsonObject): EndpointSliceFacts | undefined {
   const metadata = getObjectAt(slice, "metadata")
   const service = asString(getObjectAt(metadata, "labels")["kubernetes.io/service-name"])
   if (service === "") return undefined

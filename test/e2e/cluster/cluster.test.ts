@@ -2,7 +2,7 @@ import ava, { type ExecutionContext } from "ava"
 import * as actions from "../../../lab/actions.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { buildTroupeCommand } from "../../../lab/processes.ts"
-import { run } from "../../../lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
@@ -15,7 +15,7 @@ import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 import { findMissingRequirements } from "../../../dev-cluster/needs.ts"
 import { startPrometheus } from "./prometheus.ts"
-import { type SteadyClient, hasReusedPort, startSteadyClient } from "../../../dev-cluster/steady-client.ts"
+import { type PollingClient, hasReusedPort, startPollingClient } from "../../../dev-cluster/steady-client.ts"
 import {
   addClusterService,
   buildDemoDeployment,
@@ -41,8 +41,8 @@ function test(name: string, minutes: number, body: (t: ExecutionContext) => Prom
 }
 
 /** Sends requests to the addresses during `work`, and returns their results. */
-async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly SteadyClient[]> {
-  const clients = ips.map((ip) => startSteadyClient(cluster.layout.client.namespace, ip))
+async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly PollingClient[]> {
+  const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
     for (const { results } of clients) await until("the first answer", 10_000, async () => results.length > 0)
     await work()
@@ -120,7 +120,7 @@ test("a speaker's token writes only its own node's report, and capture needs an 
   const capture = ["capture", web.ipv4, "--packets=1", "--write=/dev/null"]
   await runTroupe(cluster, ...capture)
   const { command, args } = buildTroupeCommand(...capture, "--nodes=node-1", `--kubeconfig=${cluster.kubeconfig}`)
-  const captured = await run(command, args, { timeoutMs: 60_000 })
+  const captured = await runProgram(command, args, { timeoutMs: 60_000 })
   t.is(captured.code, 0, captured.error)
 })
 
@@ -192,7 +192,7 @@ test("metrics require authorization by the API server, and Prometheus evaluates 
     const url = `https://${cluster.layout.nodes[0]?.address}:9120/metrics`
     const silent = ["--silent", "--insecure", "--output", "/dev/null", "--write-out", "%{http_code}"]
     const curl = ["curl", ...silent, "--header", `Authorization: Bearer ${token}`, url]
-    return (await run("ip", ["netns", "exec", cluster.layout.client.namespace, ...curl])).out
+    return (await runProgram("ip", ["netns", "exec", cluster.layout.client.namespace, ...curl])).out
   }
   t.deepEqual([await codeFor(reader), await codeFor(unauthorized), await codeFor("nobody")], ["200", "403", "401"])
 

@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url"
 import type { ExecutionContext } from "ava"
 import { getImageName } from "../../../deploy/image/image.ts"
 import type { DevCluster } from "../../../dev-cluster/cluster.ts"
-import { run } from "../../../lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { service } from "../diagnose/broken-services.ts"
 
 const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
@@ -14,9 +14,13 @@ export async function assertExitCode(
   expected: number,
   ...args: readonly string[]
 ): Promise<string> {
-  const { code, out, error } = await run(process.execPath, [command, ...args, "--kubeconfig", cluster.kubeconfig], {
-    timeoutMs: 120_000,
-  })
+  const { code, out, error } = await runProgram(
+    process.execPath,
+    [command, ...args, "--kubeconfig", cluster.kubeconfig],
+    {
+      timeoutMs: 120_000,
+    },
+  )
   t.log(out + error)
   t.is(code, expected, args.join(" "))
   return out

@@ -10,7 +10,7 @@ import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
 import { findMissingRequirements } from "../../../dev-cluster/needs.ts"
-import { startSteadyClient } from "../../../dev-cluster/steady-client.ts"
+import { startPollingClient } from "../../../dev-cluster/steady-client.ts"
 import {
   addClusterService,
   buildDemoDeployment,
@@ -66,7 +66,7 @@ async function objectsOfTheUser(): Promise<string> {
 
 /** Ten requests a second to each address, while the work is done and until all have been answered some seconds more. */
 async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>): Promise<void> {
-  const clients = [web.ipv4, web.ipv6].map((ip) => startSteadyClient(cluster.layout.client.namespace, ip))
+  const clients = [web.ipv4, web.ipv6].map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
     for (const { results } of clients) await until("the first answer", 10_000, async () => results.length > 0)
     await work()

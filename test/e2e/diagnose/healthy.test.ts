@@ -9,7 +9,7 @@ import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { buildLayer2Pool, buildService, systemNamespace } from "../../../lab/objects.ts"
-import { runIpBatch, run } from "../../../lab/run.ts"
+import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
@@ -101,7 +101,7 @@ const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 /** All Services are tested. Untested ones give exit code 1. */
 async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
   const troupe = (...args: readonly string[]) =>
-    run(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
+    runProgram(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
   const dead = await actions.addService(lab, "zulu")
   await actions.waitForArpReply(lab, dead)
   for (const node of lab.layout.nodes) await rule(node, "inet", "input", `ip daddr ${dead} drop`).inject()

@@ -4,7 +4,7 @@ import type { Lab } from "../../../lab/lab.ts"
 import type { Host } from "../../../lab/layout.ts"
 import { routerAsn } from "../../../lab/layout.ts"
 import { buildService, systemNamespace } from "../../../lab/objects.ts"
-import { run } from "../../../lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 
 /** A fault that affects the whole lab. Each one is repaired before the next is injected. */
 export interface InjectedFault {
@@ -31,7 +31,7 @@ interface Where {
 export async function sh(host: Host, script: string): Promise<void> {
   // A test's PATH begins with the programs of npm packages, and one of them is called nft.
   const own = `export PATH=/usr/sbin:/usr/bin:/sbin:/bin\n${script}`
-  const ran = await run("ip", ["netns", "exec", host.namespace, "sh", "-ec", own])
+  const ran = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", own])
   if (ran.code !== 0) throw new Error(`${host.name}: ${script}: ${ran.error}`)
 }
 
@@ -56,7 +56,7 @@ nft 'add rule ${family} ${table} drops ${text}'`,
 export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Record<string, InjectedFault>> {
   const { switch: bridge, client, router, nodes } = lab.layout
   const birdc = (...words: readonly string[]) =>
-    run("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, ...words]).then(() => undefined)
+    runProgram("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, ...words]).then(() => undefined)
   const protocols = nodes.map(({ name }) => name.replace("-", ""))
   /** After an error, BIRD accepts no connection for a minute. */
   const restartSession = async () => {

@@ -1,7 +1,7 @@
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { run } from "../../../lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -52,6 +52,6 @@ async function arping(lab: Lab, ip: string, count: number): Promise<string[]> {
     "0.2",
     ip,
   ]
-  const { out } = await run("ip", command)
+  const { out } = await runProgram("ip", command)
   return [...out.matchAll(/from ([0-9a-f:]{17})/g)].map(([, mac = ""]) => lab.macs.get(mac) ?? mac)
 }

@@ -5,7 +5,7 @@ import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { type Host, createLabLayout } from "../../../lab/layout.ts"
 import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
 import type { Program } from "../../../lab/processes.ts"
-import { runIpBatch, run } from "../../../lab/run.ts"
+import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -108,7 +108,7 @@ function leaderBy(answers: Answers): string | undefined {
 async function answersFor({ layout }: Lab, ip: string, macs: ReadonlyMap<string, string>): Promise<Answers> {
   const probes = segments.map(async (segment) => {
     const arping = ["arping", "-i", segment, "-c", "1", "-W", "0.3", ip]
-    const { out } = await run("ip", ["netns", "exec", layout.client.namespace, ...arping])
+    const { out } = await runProgram("ip", ["netns", "exec", layout.client.namespace, ...arping])
     const nodes = [...out.matchAll(/from ([0-9a-f:]{17})/g)].map(([, mac = ""]) => macs.get(mac) ?? mac)
     return [...new Set(nodes)].sort().map((node) => ({ node, segment }))
   })
@@ -132,7 +132,7 @@ async function addSecondSegment({ layout }: Lab): Promise<void> {
 async function macsOn({ layout }: Lab): Promise<ReadonlyMap<string, string>> {
   const macs = new Map<string, string>()
   for (const { name, namespace } of layout.nodes) {
-    const { out } = await run("ip", ["-n", namespace, "-j", "link", "show"])
+    const { out } = await runProgram("ip", ["-n", namespace, "-j", "link", "show"])
     for (const { address } of JSON.parse(out) as { readonly address: string }[]) macs.set(address, name)
   }
   return macs

@@ -47,8 +47,8 @@ test("the next lab cleans up after a killed one", async (t) => {
   const group = first.child.pid
   t.truthy(group)
   // Kill the lab process. Its children exit when their standard input ends.
-  const { run } = await import("../../../lab/run.ts")
-  const { out } = await run("sh", ["-c", `cut -d" " -f1 /run/troupe-${name}/pid`])
+  const { runProgram } = await import("../../../lab/run.ts")
+  const { out } = await runProgram("sh", ["-c", `cut -d" " -f1 /run/troupe-${name}/pid`])
   process.kill(Number(out), "SIGKILL")
   await first.ended
   t.not(leftovers(name).length, 0, "something was left")

@@ -1,12 +1,12 @@
 import { fileURLToPath } from "node:url"
 import { type Browser, chromium, type Page } from "playwright-core"
-import { run } from "../../../lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { writing } from "../../support/interop/document.ts"
 import axe from "axe-core"
 
 /** Starts Debian's Chromium. */
 export async function startBrowser(): Promise<Browser> {
-  const { out } = await run("sh", ["-c", "command -v chromium"])
+  const { out } = await runProgram("sh", ["-c", "command -v chromium"])
   // Tests run as root, where Chromium has no sandbox.
   return chromium.launch({ executablePath: out.trim(), args: ["--no-sandbox"] })
 }

@@ -1,7 +1,7 @@
 import type { Page } from "playwright-core"
 import { stringify } from "yaml"
 import * as actions from "../../../lab/actions.ts"
-import { createExperiments } from "../../../lab/experiments.ts"
+import { createFaultInjector } from "../../../lab/experiments.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { buildLayer2Pool, systemNamespace } from "../../../lab/objects.ts"
@@ -32,7 +32,7 @@ test("the page shows an address move with its history, explains a Service, and f
     const leader = await actions.waitForArpReply(lab, ipv4)
 
     const address = await new Promise<string>((resolve, reject) => {
-      const options = { lab: name, troupeNamespace: systemNamespace, port: 0, experiments: createExperiments(lab) }
+      const options = { lab: name, troupeNamespace: systemNamespace, port: 0, experiments: createFaultInjector(lab) }
       runDashboard(options, resolve, closed.signal).catch(reject)
     })
     const pageErrors: string[] = []

@@ -1,12 +1,12 @@
 // Runs the speakers' probes on a layer 2 Service and a BGP Service, in a healthy lab and with one fault at a time.
 import fs from "node:fs"
-import type { ProbeValues, ProbeName } from "../../../diagnosis/observations.ts"
+import type { ObservationByProbe, ProbeName } from "../../../diagnosis/observations.ts"
 import { requestProbe } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { run } from "../../../lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -143,7 +143,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     const closed = text.replace(`neighbor ${address} as`, `password "other";\n  neighbor ${address} as`)
     // BIRD listens for IPv6 only with such a neighbour.
     fs.writeFileSync(configuration, `${closed}${neighbourByIpv6}`)
-    await run("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, "configure"])
+    await runProgram("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, "configure"])
     const session = await until(
       "the session to be lost",
       20_000,
@@ -177,7 +177,7 @@ async function see<Name extends ProbeName>(
   node: string,
   service: string,
   name: Name,
-): Promise<ProbeValues[Name]> {
+): Promise<ObservationByProbe[Name]> {
   const { answers } = await requestProbe(getDebugSocketPath(lab.layout, node), service, [name])
   const result = answers[name]
   if (result !== undefined && "observation" in result) return result.observation
@@ -185,12 +185,12 @@ async function see<Name extends ProbeName>(
 }
 
 async function inside(lab: Lab, host: string, ...command: readonly string[]): Promise<void> {
-  const ran = await run("ip", ["netns", "exec", `troupe-${lab.layout.name}-${host}`, ...command])
+  const ran = await runProgram("ip", ["netns", "exec", `troupe-${lab.layout.name}-${host}`, ...command])
   if (ran.code !== 0) throw new Error(`${command.join(" ")}: ${ran.error}`)
 }
 
 async function nft(lab: Lab, host: string, rules: string): Promise<void> {
   const args = ["netns", "exec", `troupe-${lab.layout.name}-${host}`, filterProgram, "-f", "-"]
-  const ran = await run("ip", args, { input: `${rules}\n` })
+  const ran = await runProgram("ip", args, { input: `${rules}\n` })
   if (ran.code !== 0) throw new Error(`${rules}: ${ran.error}`)
 }

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url"
 import type { ApiRequest, Cluster } from "../../../kubernetes/client/cluster.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { loadCluster } from "../../../kubernetes/client/load.ts"
-import { type RunResult, run } from "../../../lab/run.ts"
+import { type RunResult, runProgram } from "../../../lab/run.ts"
 import { until } from "../../../lab/wait.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Account, Daemons, timeoutMs } from "./daemons.ts"
@@ -79,7 +79,7 @@ export class ScenarioCluster {
     const args = typeof line === "string" ? line.split(" ") : line
     const own = ["--kubeconfig", this.server.kubeconfig, "--cache-dir", path.join(this.directory, "kubectl-cache")]
     const options = omitUndefined({ timeoutMs, input })
-    return run(process.env["KUBECTL"] || "kubectl", [...own, ...args], options)
+    return runProgram(process.env["KUBECTL"] || "kubectl", [...own, ...args], options)
   }
 
   /** Runs kubectl and returns its output. Throws if it fails. */

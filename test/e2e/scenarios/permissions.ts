@@ -1,6 +1,6 @@
 import type { ExecutionContext } from "ava"
 import { asStringArray } from "../../../kubernetes/client/json.ts"
-import { allows, type ApiCall, type GrantedRule, readGrantedRules } from "../../../dev-cluster/roles.ts"
+import { isCallAllowed, type ApiCall, type GrantedRule, readGrantedRules } from "../../../dev-cluster/roles.ts"
 import { installNamespace } from "./objects.ts"
 
 /** Roles for MetalLB's own programs. `test/unit/kubernetes/roles.test.ts` checks them. */
@@ -21,7 +21,7 @@ const stolen = "speaker patch /services/status"
 /** Compares the API calls of controllers and speakers in all scenarios with `deploy/rbac.yaml`. */
 export function comparePermissions(t: ExecutionContext, calls: readonly ApiCall[]): void {
   const rules = readGrantedRules()
-  const beyond = calls.filter((call) => !rules.some((rule) => allows(rule, call))).map(textOf)
+  const beyond = calls.filter((call) => !rules.some((rule) => isCallAllowed(rule, call))).map(textOf)
   t.deepEqual([...new Set(beyond)], [stolen], "requested but not granted")
 
   const idle = rules.filter(({ role }) => !forMetallb.test(role)).flatMap((rule) => unused(rule, calls))
@@ -39,7 +39,9 @@ function unused(granted: GrantedRule, calls: readonly ApiCall[]): readonly strin
   const { accounts, namespace, rule } = granted
   const used = new Set(
     calls
-      .filter((call) => allows(granted, call) && (namespace !== undefined || call.namespace !== installNamespace))
+      .filter(
+        (call) => isCallAllowed(granted, call) && (namespace !== undefined || call.namespace !== installNamespace),
+      )
       .map(textOf),
   )
   const rights = accounts.flatMap((account) =>

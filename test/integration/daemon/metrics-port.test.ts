@@ -6,7 +6,7 @@ import os from "node:os"
 import path from "node:path"
 import { promisify } from "node:util"
 import type { ExecutionContext } from "ava"
-import { openMetrics } from "../../../daemon/http/metrics-port.ts"
+import { openMetricsPort } from "../../../daemon/http/metrics-port.ts"
 import { textResponse } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { createAccessCheck } from "../../../kubernetes/client/access.ts"
@@ -80,7 +80,7 @@ async function reviewer(t: ExecutionContext) {
 async function opened(t: ExecutionContext, certDirectory = "") {
   const api = await reviewer(t)
   const log = memoryLog()
-  const served = await openMetrics({
+  const served = await openMetricsPort({
     host: "127.0.0.1",
     port: 0,
     certDirectory,

@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os"
 import ava from "ava"
-import { createRawLoop } from "../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../io/raw-loop.ts"
 import { createDatagramPort } from "../../../io/udp-socket.ts"
 import type { DatagramMetadata, DatagramPort, DatagramSocket, Endpoint } from "../../../supervision/environment.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -8,7 +8,7 @@ import { requires } from "../../support/requires.ts"
 
 const test = requires(linux)
 
-const loop = createRawLoop()
+const loop = createPollLoop()
 const port: DatagramPort = createDatagramPort(loop)
 ava.after.always(() => loop.stop())
 

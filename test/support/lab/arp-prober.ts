@@ -2,7 +2,7 @@
 // INTERFACE ADDRESS EVERY_MS`, in the client's network namespace. Times are CLOCK_MONOTONIC, which all processes of a machine
 // share.
 import { createPacketPort } from "../../../io/packet-port.ts"
-import { createRawLoop } from "../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../io/raw-loop.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { parseIp } from "../../../protocols/ip.ts"
@@ -10,7 +10,7 @@ import { parseIp } from "../../../protocols/ip.ts"
 const [name, address = "", every = "10"] = process.argv.slice(2)
 const target = parseIp(address)
 if (target === undefined) throw new Error(`no address: ${address}`)
-const loop = createRawLoop()
+const loop = createPollLoop()
 const port = createPacketPort(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined

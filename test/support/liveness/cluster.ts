@@ -119,7 +119,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         bindAddress: addressOf(host),
         bindPort: 7946,
         profile: "lan",
-        silentUntilPeers: true,
+        isSilentUntilPeers: true,
         secretKey: options.keyOf?.(host),
         ...(liveness ? { nodeMeta: { version: nodeMetaVersion, macs: [] } } : {}),
       }),

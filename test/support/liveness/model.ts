@@ -5,7 +5,7 @@ import type {
   AnswerOverrides,
   LivenessEvent,
   SegmentMember,
-  SegmentHost,
+  SegmentEnvironment,
   RankedAddress,
 } from "../../../cluster/liveness/state.ts"
 import type { Heartbeat } from "../../../protocols/heartbeat/message.ts"
@@ -149,7 +149,7 @@ export class Model {
 }
 
 /** A machine with its speaker. The public flags are the faults that a test can inject. */
-export class ModelNode implements SegmentHost {
+export class ModelNode implements SegmentEnvironment {
   readonly index: number
   readonly name: string
   readonly mac: string

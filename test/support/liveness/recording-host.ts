@@ -1,9 +1,9 @@
 import type { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
-import type { LivenessEvent, SegmentHost } from "../../../cluster/liveness/state.ts"
+import type { LivenessEvent, SegmentEnvironment } from "../../../cluster/liveness/state.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 
 /** The host of a single `SegmentLiveness` that has no network. It records the effects. */
-export class RecordingHost implements SegmentHost {
+export class RecordingHost implements SegmentEnvironment {
   readonly events: LivenessEvent[] = []
   readonly announced: Ip[] = []
   readonly resolved: Ip[] = []

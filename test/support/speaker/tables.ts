@@ -1,7 +1,7 @@
 import type {
   Layer2Address,
   Layer2Command,
-  Layer2Header,
+  Layer2TableHeader,
   Layer2Table,
   LivenessConfig,
 } from "../../../actors/layer2/messages.ts"
@@ -30,7 +30,7 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new Replica<Layer2Header, Ip, Layer2Address>()
+  const replica = new Replica<Layer2TableHeader, Ip, Layer2Address>()
   const withRole = (wanted: Layer2Address["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))

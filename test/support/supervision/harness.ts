@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Actor, Context, Log, SupervisionPolicy } from "../../../supervision/actor.ts"
-import type { TreeNode } from "../../../supervision/introspection.ts"
+import type { ActorTreeNode } from "../../../supervision/introspection.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
 import { type DeadLetter, startSystem, type System } from "../../../supervision/system.ts"
@@ -88,8 +88,8 @@ export function simulated(seed = 1): Simulated {
 }
 
 /** Returns the tree node at a path. */
-export async function nodeAt({ system }: Running, path: string): Promise<TreeNode | undefined> {
-  const find = (node: TreeNode): TreeNode | undefined =>
+export async function nodeAt({ system }: Running, path: string): Promise<ActorTreeNode | undefined> {
+  const find = (node: ActorTreeNode): ActorTreeNode | undefined =>
     node.path === path ? node : node.children.map(find).find((found) => found !== undefined)
   return find(await system.snapshot())
 }

@@ -7,7 +7,7 @@ import { withDaemons } from "../../../admin/connect/daemons.ts"
 import { lockLab, unlockLab } from "../../../lab/lock.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
-import { drainCommand } from "../../../cli/commands/drain.ts"
+import { runDrainCommand } from "../../../cli/commands/drain.ts"
 
 process.env["TROUPE_LAB_ROOT"] = temporaryDirectory()
 process.env["HOME"] = "/nowhere"
@@ -42,7 +42,7 @@ test.serial("another context is never replaced by the lab whose kubeconfig is in
     )
   }
   const drain = (options: ClusterOptions) =>
-    refused(drainCommand("node-2", { ...options, output: "text", timeout: "1s" }))
+    refused(runDrainCommand("node-2", { ...options, output: "text", timeout: "1s" }))
   write("lab")
   t.regex(await drain({}), /node-2\.debug\.sock/)
   t.regex(await drain({ context: "production" }), /no context "production"/)

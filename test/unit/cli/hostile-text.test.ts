@@ -1,13 +1,13 @@
 // Untrusted text, such as annotations and log lines, must be processed in linear time.
 import test from "ava"
 import { redactText } from "../../../cli/collect/redact.ts"
-import { Scrubber } from "../../../cli/collect/scrub.ts"
+import { SecretScrubber } from "../../../cli/collect/scrub.ts"
 import { parseDurationMs } from "../../../common/duration.ts"
 import { validateLabelKey, validateLabelValue } from "../../../config/label-syntax.ts"
 
 const redact = (text: string): void => void redactText(text, () => undefined)
 const scrub = (text: string): void => {
-  const scrubber = new Scrubber()
+  const scrubber = new SecretScrubber()
   redactText(text, (secret, certain) => scrubber.add(secret, certain))
   scrubber.clean(text)
 }

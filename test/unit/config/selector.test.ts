@@ -1,6 +1,6 @@
 import test from "ava"
 import { formatDuration, parseDurationMs } from "../../../common/duration.ts"
-import { quote } from "../../../config/go-text.ts"
+import { quoteGoString } from "../../../config/go-text.ts"
 import { canonicalizeSelector, matchesSelector, validateSelector } from "../../../config/selector.ts"
 
 const expression = (operator: string, values?: string[]) => ({
@@ -51,7 +51,7 @@ test("canonical text orders terms by key", (t) => {
 })
 
 test("strings are quoted as in Go", (t) => {
-  t.is(quote('a"b\\\n\u0000\u00e9\u200b'), '"a\\"b\\\\\\n\\x00\u00e9\\u200b"')
+  t.is(quoteGoString('a"b\\\n\u0000\u00e9\u200b'), '"a\\"b\\\\\\n\\x00\u00e9\\u200b"')
 })
 
 for (const [text, ms, back] of [

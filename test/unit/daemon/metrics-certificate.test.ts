@@ -1,7 +1,7 @@
 import { once } from "node:events"
 import tls from "node:tls"
 import test from "ava"
-import { openMetrics } from "../../../daemon/http/metrics-port.ts"
+import { openMetricsPort } from "../../../daemon/http/metrics-port.ts"
 import { createAccessCheck } from "../../../kubernetes/client/access.ts"
 import { systemClock, type ClientClock } from "../../../kubernetes/client/time.ts"
 import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
@@ -18,7 +18,7 @@ for (const year of [1971, 2099])
     })
     const log = memoryLog()
     const settings = { minVersion: "TLSv1.3" } as const
-    const served = await openMetrics({
+    const served = await openMetricsPort({
       host,
       port: 0,
       certDirectory: "",

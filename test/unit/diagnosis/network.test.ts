@@ -7,7 +7,7 @@ import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/judge.ts"
 import type { DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
 import type {
-  ProbeValues,
+  ObservationByProbe,
   ResolutionObservation,
   ConnectionAttempt,
   ObservedEndpoint,
@@ -60,7 +60,7 @@ const accepted: ConnectionAttempt = { outcome: "accepted", afterMs: 0.4 }
 const refused: ConnectionAttempt = { outcome: "refused", afterMs: 0.4 }
 const silent: ConnectionAttempt = { outcome: "silent", afterMs: 500 }
 
-const pods = (outcomes: readonly ConnectionAttempt[]): ProbeValues["endpoints"] => ({
+const pods = (outcomes: readonly ConnectionAttempt[]): ObservationByProbe["endpoints"] => ({
   endpoints: nodes.map(
     (node, i): ObservedEndpoint => ({
       address: `10.1.0.${i + 1}`,
@@ -87,13 +87,13 @@ const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
   ...more,
 })
 
-const interfaces = (...seen: ObservedInterface[]): ProbeValues["interfaces"] => ({
+const interfaces = (...seen: ObservedInterface[]): ObservationByProbe["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbours: [],
   neighboursLeftOut: 0,
 })
 
-const returnPath = (accepts: boolean, drops = 0): ProbeValues["returnPath"] => ({
+const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath"] => ({
   arriving: [
     {
       interface: "eth0",
@@ -114,7 +114,7 @@ const returnPath = (accepts: boolean, drops = 0): ProbeValues["returnPath"] => (
   reversePathDropsNow: drops,
 })
 
-type Seen = { readonly [Name in keyof ProbeValues]?: ProbeValues[Name] }
+type Seen = { readonly [Name in keyof ObservationByProbe]?: ObservationByProbe[Name] }
 const by = (node: string, seen: Seen): Observations => ({
   service: "default/web",
   node,
@@ -166,9 +166,9 @@ function segment(
     readonly pods?: readonly ConnectionAttempt[]
     readonly localPods?: readonly ConnectionAttempt[]
     readonly heard?: { readonly requests: number; readonly replies: number }
-    readonly interfaces?: ProbeValues["interfaces"]
-    readonly own?: ProbeValues["interfaces"]
-    readonly returnPath?: ProbeValues["returnPath"]
+    readonly interfaces?: ObservationByProbe["interfaces"]
+    readonly own?: ObservationByProbe["interfaces"]
+    readonly returnPath?: ObservationByProbe["returnPath"]
     readonly clients?: readonly string[]
   } = {},
 ): NetworkEvidence {

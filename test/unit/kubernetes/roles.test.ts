@@ -1,5 +1,5 @@
 import test from "ava"
-import { allows, type ApiCall, readGrantedRules } from "../../../dev-cluster/roles.ts"
+import { isCallAllowed, type ApiCall, readGrantedRules } from "../../../dev-cluster/roles.ts"
 
 /**
  * The API calls of MetalLB's own programs. "all" means all namespaces or a cluster-scoped object, and the programs exit if
@@ -59,6 +59,6 @@ function rights(
 
 test("deploy/rbac.yaml grants all permissions that MetalLB's own programs need", (t) => {
   const rules = readGrantedRules()
-  const refused = calls.filter((call) => !rules.some((granted) => allows(granted, call)))
+  const refused = calls.filter((call) => !rules.some((granted) => isCallAllowed(granted, call)))
   t.deepEqual(refused, [])
 })

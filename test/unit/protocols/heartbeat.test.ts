@@ -1,5 +1,10 @@
 import test from "ava"
-import { countFitting, decodeHeartbeats, deriveKeys, encodeHeartbeats } from "../../../protocols/heartbeat/frame.ts"
+import {
+  countHeartbeatsPerFrame,
+  decodeHeartbeats,
+  deriveKeys,
+  encodeHeartbeats,
+} from "../../../protocols/heartbeat/frame.ts"
 import { type Heartbeat, maxHeartbeatAddresses } from "../../../protocols/heartbeat/message.ts"
 import { ip } from "../../support/arp/frames.ts"
 
@@ -54,7 +59,7 @@ test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) 
 
 test("messages for several recipients share a frame, as many as fit", (t) => {
   const messages = Array.from({ length: 100 }, (_, i) => ({ ...ack, to: `node-${i}`, session: i }))
-  const count = countFitting(messages)
+  const count = countHeartbeatsPerFrame(messages)
   const roundTrip = (length: number) =>
     decodeHeartbeats(encodeHeartbeats(messages.slice(0, length), undefined, keys), keys)
   t.true(count > 10)

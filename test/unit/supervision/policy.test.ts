@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import type { Restart, SupervisionPolicy } from "../../../supervision/actor.ts"
+import type { RestartType, SupervisionPolicy } from "../../../supervision/actor.ts"
 import {
   defaultPolicy,
   type SupervisorEffect,
@@ -47,7 +47,7 @@ for (const [strategy, id, expected] of strategies) {
   })
 }
 
-const types: [Restart, "crash" | "normal", boolean][] = [
+const types: [RestartType, "crash" | "normal", boolean][] = [
   ["permanent", "crash", true],
   ["permanent", "normal", true],
   ["transient", "crash", true],

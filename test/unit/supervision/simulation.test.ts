@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import type { Actor } from "../../../supervision/actor.ts"
-import type { TreeNode } from "../../../supervision/introspection.ts"
+import type { ActorTreeNode } from "../../../supervision/introspection.ts"
 import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
 import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
 import type { PacketSocket, TcpConnection, UdpPort, Environment } from "../../../supervision/environment.ts"
@@ -306,7 +306,7 @@ function allOf(plan: Plan, parent = ""): string[] {
   const path = `${parent}/${plan.id}`
   return [path, ...plan.children.flatMap((child) => allOf(child, path))]
 }
-function running(node: TreeNode): string[] {
+function running(node: ActorTreeNode): string[] {
   return [...(node.status === "running" ? [node.path] : []), ...node.children.flatMap(running)]
 }
 

@@ -1,6 +1,6 @@
 import test from "ava"
 import { createObjectSet } from "../../../admin/manifests/objects.ts"
-import { Takeovers } from "../../../ui/model/takeovers.ts"
+import { TakeoverTracker } from "../../../ui/model/takeovers.ts"
 import type { Layer2Announcer } from "../../../ui/model/takeovers.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
@@ -60,7 +60,7 @@ test("the model gives the reason why a Service is unreachable", (t) => {
 })
 
 test("a take-over is shown before its status object is written", (t) => {
-  const moves = new Takeovers(() => undefined)
+  const moves = new TakeoverTracker(() => undefined)
   const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
   const by = { component: "speaker", by: "node-2" } as const
   moves.record([{ ...by, atMs: 1, type: "taken-over", ips: ["192.0.2.200"], from: "node-1", reasons: "it died" }])

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useEffect } from "preact/hooks"
 import type { ViewModel } from "../../model/view-model.ts"
-import { Details, useExplanation } from "./details.ts"
+import { ServiceDetailsPanel, useExplanation } from "./details.ts"
 import { useCluster } from "./follow.ts"
 import { RecentEvents } from "./events.ts"
 import { MapView } from "./map.ts"
@@ -11,7 +11,7 @@ import { PoolsView } from "./pools.ts"
 import { ServicesView } from "./services.ts"
 import { SessionsView } from "./sessions.ts"
 import { TimelineView } from "./timeline.ts"
-import { HealthSummary, Problems } from "./health.ts"
+import { HealthSummary, ProblemList } from "./health.ts"
 
 const views = [
   { id: "map", name: "Map" },
@@ -73,10 +73,10 @@ export function App() {
     </nav>
     <main tabindex="0">
       <h2 class="hidden">${views.find(({ id }) => id === view)?.name}</h2>
-      ${model && html`<${Problems} problems=${model.health.problems.filter((one) => view === "map" || one.severity === "warn")} />`}
+      ${model && html`<${ProblemList} problems=${model.health.problems.filter((one) => view === "map" || one.severity === "warn")} />`}
       ${shown()}
     </main>
-    ${service !== undefined && html`<${Details} key=${service} ...${{ service, serviceModel, view, explanation }} />`}
+    ${service !== undefined && html`<${ServiceDetailsPanel} key=${service} ...${{ service, serviceModel, view, explanation }} />`}
   `
 }
 

@@ -1,20 +1,23 @@
 import type { TimelineEvent, ViewModel, ServiceModel } from "../../model/view-model.ts"
 
 /** An event that the page derives from two view models. */
-export interface Change extends TimelineEvent {
+export interface TimelineChange extends TimelineEvent {
   /** Changes with the same group merge into one, whose text is the count and the group: "14 Services moved from node-1". */
   readonly group?: string
   readonly count?: number
 }
 
-type ChangeText = Omit<Change, "atMs" | "service">
+type ChangeText = Omit<TimelineChange, "atMs" | "service">
 
 const mergeWithinMs = 10_000
 const maxChanges = 200
 const maxDetails = 50
 
 /** Adds changes to a list, both newest first. One fail-over arrives in several updates, and becomes one entry. */
-export function mergeChanges(known: readonly Change[], added: readonly Change[]): readonly Change[] {
+export function mergeChanges(
+  known: readonly TimelineChange[],
+  added: readonly TimelineChange[],
+): readonly TimelineChange[] {
   const merged = [...known]
   for (const change of added.toReversed()) {
     const { group, atMs, severity, text } = change
@@ -32,9 +35,9 @@ export function mergeChanges(known: readonly Change[], added: readonly Change[])
 }
 
 /** Describes the differences between two view models, newest first. */
-export function diffViewModels(before: ViewModel, after: ViewModel): readonly Change[] {
+export function diffViewModels(before: ViewModel, after: ViewModel): readonly TimelineChange[] {
   const { atMs } = after
-  const changes: Change[] = []
+  const changes: TimelineChange[] = []
   // Unchanged Services keep their identity.
   const [known, now] = [new Set(before.services), new Set(after.services)]
   const services = new Map(before.services.flatMap((one) => (now.has(one) ? [] : [[one.key, one] as const])))
@@ -55,9 +58,9 @@ function* serviceChanges(
   old: ServiceModel | undefined,
   { key, addresses, layer2, takeoverReason: reason, problem }: ServiceModel,
 ): Iterable<ChangeText> {
-  const had = old?.addresses ?? []
-  const assigned = addresses.filter((ip) => !had.includes(ip))
-  const freed = had.filter((ip) => !addresses.includes(ip))
+  const previous = old?.addresses ?? []
+  const assigned = addresses.filter((ip) => !previous.includes(ip))
+  const freed = previous.filter((ip) => !addresses.includes(ip))
   if (assigned.length > 0)
     yield {
       severity: "good",

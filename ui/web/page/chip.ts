@@ -1,11 +1,11 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ServiceModel } from "../../model/view-model.ts"
-import { shortName } from "./format.ts"
+import { formatShortName } from "./format.ts"
 import { toHref } from "./route.ts"
 
 /** The selection and level of detail of the map. */
-export interface Focus {
+export interface ServiceFocus {
   /** The view that links stay in. */
   readonly view: string
   /** Key of the open Service. */
@@ -18,7 +18,7 @@ export interface Focus {
 
 interface AddressesProps {
   readonly services: readonly ServiceModel[]
-  readonly focus: Focus
+  readonly focus: ServiceFocus
   readonly protocol: "layer 2" | "BGP"
   /** Name of the node or router. */
   readonly owner: string
@@ -27,7 +27,7 @@ interface AddressesProps {
 const maxChips = 100
 
 /** Shows the addresses of a node or router. Those of highlighted Services are always visible. */
-export function Addresses({ services, focus, protocol, owner }: AddressesProps) {
+export function AddressChips({ services, focus, protocol, owner }: AddressesProps) {
   const [isExpanded, setExpanded] = useState(false)
   const isHighlighted = (key: string) => key === focus.selected || focus.highlighted?.has(key) === true
   const all = services.flatMap(({ key, addresses, problem }) => addresses.map((ip) => ({ key, ip, problem })))
@@ -51,7 +51,7 @@ export function Addresses({ services, focus, protocol, owner }: AddressesProps) 
             data-ip=${ip}
             title=${problem ?? key}
           >
-            <b class="mono">${ip}</b><span>${shortName(key)}</span>
+            <b class="mono">${ip}</b><span>${formatShortName(key)}</span>
           </a>
         `,
       )}

@@ -31,7 +31,7 @@ interface DetailsProps {
 }
 
 /** Shows the addresses, explanation, diagnosis and events of one Service. */
-export function Details({ service, serviceModel, view, explanation }: DetailsProps) {
+export function ServiceDetailsPanel({ service, serviceModel, view, explanation }: DetailsProps) {
   return html`
     <aside class="details" aria-label=${`Service ${service}`}>
       <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
@@ -119,7 +119,7 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   const [attempt, setAttempt] = useState(1)
   const [from, setFrom] = useState("")
   const [client, setClient] = useState("")
-  const query = new URLSearchParams({ service, from: client, turn: String(attempt) })
+  const query = new URLSearchParams({ service, from: client, attempt: String(attempt) })
   const { answer: found, failure } = useRequest<Diagnosis | null>(`diagnosis?${query}`)
   const isBusy = found === undefined && failure === undefined
   const submit = (event: Event) => {

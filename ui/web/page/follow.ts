@@ -1,12 +1,12 @@
 import { useEffect, useState } from "preact/hooks"
 import type { ViewModel, ViewModelUpdate } from "../../model/view-model.ts"
 import { request, RequestError } from "./api.ts"
-import { type Change, diffViewModels, mergeChanges } from "./changes.ts"
+import { type TimelineChange, diffViewModels, mergeChanges } from "./changes.ts"
 
 export interface PageState {
   readonly model?: ViewModel
   /** Changes since the page was opened, newest first. */
-  readonly changes: readonly Change[]
+  readonly changes: readonly TimelineChange[]
   /** The connection error, while disconnected. */
   readonly lost?: string
 }

@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { Health, HealthItem } from "../../model/view-model.ts"
 import { toHref } from "./route.ts"
-import { problems as onlyProblems } from "./services.ts"
+import { problemSearchTerm as onlyProblems } from "./services.ts"
 
 const maxCollapsed = 5
 
@@ -18,7 +18,7 @@ export const HealthSummary = ({ health }: { readonly health: Health }) => html`
 `
 
 /** Lists failed and incomplete checks, each with a link to its details. */
-export function Problems({ problems }: Pick<Health, "problems">) {
+export function ProblemList({ problems }: Pick<Health, "problems">) {
   const [isExpanded, setExpanded] = useState(false)
   if (problems.length === 0) return null
   return html`

@@ -8,7 +8,7 @@ interface Line {
 }
 
 /** Draws the BGP sessions, and highlights those that carry the selected Service. */
-export function Lines({
+export function ConnectionLines({
   sessions,
   selected,
 }: {

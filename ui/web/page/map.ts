@@ -1,13 +1,13 @@
 import { html } from "htm/preact"
 import type { ViewModel, NodeModel } from "../../model/view-model.ts"
-import type { Focus } from "./chip.ts"
+import type { ServiceFocus } from "./chip.ts"
 import { ExperimentButtons } from "./experiments.ts"
-import { Lines } from "./lines.ts"
-import { useMoves } from "./moves.ts"
+import { ConnectionLines } from "./lines.ts"
+import { useMoveAnimation } from "./moves.ts"
 import { NodeCard, NodeTile } from "./node.ts"
 import { RouterCard } from "./router.ts"
 
-interface MapProps extends Omit<Focus, "isCompact"> {
+interface MapProps extends Omit<ServiceFocus, "isCompact"> {
   readonly model: ViewModel
   /** The eligible nodes of the selected Service, starting with the announcing one. */
   readonly order?: readonly string[]
@@ -24,14 +24,14 @@ const maxDetailed = { nodes: 4, services: 12 }
 export function MapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
   const { nodes, services, routers, sessions, experiments = [] } = model
   const isCompact = nodes.length > maxDetailed.nodes || services.length > maxDetailed.services
-  const focus: Focus = { view, isCompact, ...(selected && { selected }), ...(highlighted && { highlighted }) }
+  const focus: ServiceFocus = { view, isCompact, ...(selected && { selected }), ...(highlighted && { highlighted }) }
   const held = Map.groupBy(
     services.flatMap((service) => service.layer2.map((node) => ({ node, service }))),
     ({ node }) => node,
   )
   const areMany = nodes.length > maxCards
   const segments = [...Map.groupBy(nodes, ({ segment }) => segment)]
-  const root = useMoves(services)
+  const root = useMoveAnimation(services)
   const nodeOf = (node: NodeModel) => {
     const { name } = node
     const own = (held.get(name) ?? []).map(({ service }) => service)
@@ -55,7 +55,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
           )}
         </section>`
       }
-      ${!isCompact && html`<${Lines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
+      ${!isCompact && html`<${ConnectionLines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
       ${isCompact && html`<p class="caption">Nodes</p>`}
       <div class="segments">
         ${segments.map(

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useRef } from "preact/hooks"
 import type { ServiceModel } from "../../model/view-model.ts"
 
-interface Spot {
+interface Position {
   readonly x: number
   readonly y: number
   readonly node: string
@@ -10,25 +10,25 @@ interface Spot {
 const moveMs = 450
 
 /** Animates addresses that move to another node. Returns the ref for the map's root element. */
-export function useMoves(services: readonly ServiceModel[]) {
+export function useMoveAnimation(services: readonly ServiceModel[]) {
   const root = useRef<HTMLElement>(null)
-  const before = useRef(new Map<string, Spot>())
+  const before = useRef(new Map<string, Position>())
   useLayoutEffect(() => {
-    const spots = new Map<string, Spot>()
-    const calm = matchMedia("(prefers-reduced-motion: reduce)").matches
+    const positions = new Map<string, Position>()
+    const prefersReducedMotion = matchMedia("(prefers-reduced-motion: reduce)").matches
     for (const chip of root.current?.querySelectorAll<HTMLElement>(".node [data-ip]") ?? []) {
       const { left: x, top: y } = chip.getBoundingClientRect()
       const node = chip.closest<HTMLElement>("[data-node]")?.dataset["node"] ?? ""
       const ip = chip.dataset["ip"] ?? ""
       const old = before.current.get(ip)
-      spots.set(ip, { x, y, node })
-      if (old === undefined || old.node === node || calm) continue
+      positions.set(ip, { x, y, node })
+      if (old === undefined || old.node === node || prefersReducedMotion) continue
       chip.animate([{ transform: `translate(${old.x - x}px, ${old.y - y}px)` }, { transform: "none" }], {
         duration: moveMs,
         easing: "cubic-bezier(0.2, 0.8, 0.2, 1)",
       })
     }
-    before.current = spots
+    before.current = positions
   }, [services])
   return root
 }

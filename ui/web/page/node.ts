@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
 import type { NodeModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
-import { Addresses, type Focus } from "./chip.ts"
+import { AddressChips, type ServiceFocus } from "./chip.ts"
 import { toHref } from "./route.ts"
 import { formatCount } from "./format.ts"
 
@@ -28,7 +28,7 @@ function stateOf({ speaker, problem: ineligibleReason }: NodeModel): {
 }
 
 interface CardProps extends NodeProps {
-  readonly focus: Focus
+  readonly focus: ServiceFocus
   readonly children?: ComponentChildren
 }
 
@@ -47,7 +47,7 @@ export function NodeCard({ node, own, sessions, rank, focus, children }: CardPro
           ${sessions.map(({ router, up }) => html`<span class=${up ? "muted" : "bad"}>${router} ${up ? "up" : "down"}</span>`)}
         </p>`
       }
-      <${Addresses} services=${own} focus=${focus} protocol="layer 2" owner=${node.name} />
+      <${AddressChips} services=${own} focus=${focus} protocol="layer 2" owner=${node.name} />
       ${rank === 1 && html`<span class="chip next">Standby for this Service</span>`}
       ${children}
     </article>

@@ -3,7 +3,7 @@ import type { ViewModel, PoolModel, RangeModel } from "../../model/view-model.ts
 
 import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
-import { formatTimeSpan, shortName } from "./format.ts"
+import { formatTimeSpan, formatShortName } from "./format.ts"
 
 /** Shows the usage and the assigned addresses of each pool. */
 export function PoolsView({ model }: { readonly model: ViewModel }) {
@@ -88,7 +88,7 @@ function Cells({ range: { first, length, taken }, owners }: { readonly range: Ra
         if (ip === undefined) return html`<span class="mono">${lastPart(first, offset)}</span>`
         const keys = owners.get(ip) ?? []
         return html`<a href=${keys[0] && toHref({ view: "pools", service: keys[0] })}>
-          <b class="mono">${ip}</b>${keys.map(shortName).join(", ")}
+          <b class="mono">${ip}</b>${keys.map(formatShortName).join(", ")}
         </a>`
       })}
       ${taken.length > maxCells && html`<span>${(taken.length - maxCells).toLocaleString("en")} more</span>`}

@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import type { RouterModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
-import { Addresses, type Focus } from "./chip.ts"
+import { AddressChips, type ServiceFocus } from "./chip.ts"
 import { formatCount } from "./format.ts"
 
 interface RouterProps {
@@ -8,7 +8,7 @@ interface RouterProps {
   /** The sessions of all routers. */
   readonly sessions: readonly SessionModel[]
   readonly services: readonly ServiceModel[]
-  readonly focus: Focus
+  readonly focus: ServiceFocus
 }
 
 /** A router with the addresses that nodes announce to it. */
@@ -21,7 +21,7 @@ export function RouterCard({ router: { name, address, asn }, sessions, services,
     <article class=${`card router ${severity}`} data-router=${name}>
       <h3><i class=${`mark ${severity}`}></i>${name} <small><span class="mono">${address}</span> · AS ${asn}</small></h3>
       <p class=${`session ${severity}`}>${up} of ${formatCount(own.length, "BGP session")} up</p>
-      <${Addresses} services=${routed} focus=${focus} protocol="BGP" owner=${name} />
+      <${AddressChips} services=${routed} focus=${focus} protocol="BGP" owner=${name} />
     </article>
   `
 }

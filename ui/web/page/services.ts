@@ -11,7 +11,7 @@ interface ServicesProps {
 }
 
 /** The search term for Services with a problem. */
-export const problems = "is:problem"
+export const problemSearchTerm = "is:problem"
 
 /** Lists the Services. Only the visible rows are rendered. */
 export function ServicesView({ model: { services }, selected, search = "" }: ServicesProps) {
@@ -23,7 +23,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
     history.replaceState(null, "", toHref({ view: "services", search: text }))
     dispatchEvent(new HashChangeEvent("hashchange"))
   }
-  const keys = arrowKeys(found, selected, search)
+  const keys = handleArrowKeys(found, selected, search)
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
       <input
@@ -33,7 +33,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
         value=${search}
         onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => find(currentTarget.value)}
       />
-      <button type="button" aria-pressed=${search === problems} onClick=${() => find(search === problems ? "" : problems)}>
+      <button type="button" aria-pressed=${search === problemSearchTerm} onClick=${() => find(search === problemSearchTerm ? "" : problemSearchTerm)}>
         Only problems
       </button>
       <span class="muted">${formatCount(found.length, "Service")}</span>
@@ -47,7 +47,7 @@ function matches(
   wanted: string,
 ): boolean {
   if (wanted === "") return true
-  if (wanted === problems) return problem !== undefined
+  if (wanted === problemSearchTerm) return problem !== undefined
   return [key, ...addresses, pool ?? "", ...layer2, ...bgp, ...routers, ...ports].some((text) =>
     text.toLowerCase().includes(wanted),
   )
@@ -143,7 +143,7 @@ function Row({
 }
 
 /** Returns a handler that moves the selection with the arrow keys. */
-export function arrowKeys(services: readonly ServiceModel[], selected: string | undefined, search: string) {
+export function handleArrowKeys(services: readonly ServiceModel[], selected: string | undefined, search: string) {
   return (event: KeyboardEvent) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
     if (step === undefined) return

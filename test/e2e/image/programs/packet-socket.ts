@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url"
 import { isMainThread, Worker } from "node:worker_threads"
 import { usePermittedCapabilities } from "../../../../io/capabilities.ts"
 import { createPacketPort } from "../../../../io/packet-port.ts"
-import { createRawLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/raw-loop.ts"
 
 // Runs bundled in the image, and checks whether a worker thread may open a packet socket.
 if (isMainThread) {
@@ -10,7 +10,7 @@ if (isMainThread) {
   thread.on("exit", (code) => process.exit(code))
 } else {
   usePermittedCapabilities()
-  const loop = createRawLoop()
+  const loop = createPollLoop()
   const loopback = 1
   const opened = createPacketPort(loop).open({ interfaceIndex: loopback, frames: "arp" }, { frame() {}, error() {} })
   console.log(opened.ok ? "opened" : opened.error.code)

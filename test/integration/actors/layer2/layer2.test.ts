@@ -2,7 +2,7 @@
 import test from "ava"
 import type { Layer2Config } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
-import type { TreeNode } from "../../../../supervision/introspection.ts"
+import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { type Program, until, Wire } from "../../../support/io/namespaces.ts"
 import { namespaces, vlanDevices } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -48,11 +48,11 @@ const lastReport = (speaker: Program) => reports(speaker).at(-1) as unknown as L
 const reported = (speaker: Program, fits: (report: Layer2Report) => boolean) =>
   speaker.line<Layer2Report>((line) => line.kind === "layer2-report" && fits(line))
 
-async function tree(speaker: Program): Promise<{ readonly tree: TreeNode; readonly descriptors: number }> {
+async function tree(speaker: Program): Promise<{ readonly tree: ActorTreeNode; readonly descriptors: number }> {
   const before = speaker.lines.length
   send(speaker, { kind: "snapshot" })
   const seen = await until(() => (speaker.lines.slice(before) as Line[]).find(({ kind }) => kind === "snapshot"))
-  return seen as unknown as { tree: TreeNode; descriptors: number }
+  return seen as unknown as { tree: ActorTreeNode; descriptors: number }
 }
 
 /** Returns the MAC of each reply. */

@@ -1,15 +1,15 @@
 // Joins the groups for the given number of IPv6 service addresses, leaves them, and prints the membership counts.
 import { readFileSync } from "node:fs"
-import { Descriptors, createDescriptorTable } from "../../../../io/descriptors.ts"
+import { DescriptorTable, createDescriptorTable } from "../../../../io/descriptors.ts"
 import { addressFamily, socketType } from "../../../../io/linux.ts"
-import { Memberships } from "../../../../io/memberships.ts"
+import { MulticastMemberships } from "../../../../io/memberships.ts"
 import { openSocket } from "../../../../io/socket.ts"
 
 const loopback = 1
-const descriptors = new Descriptors(createDescriptorTable())
+const descriptors = new DescriptorTable(createDescriptorTable())
 const opened = openSocket(descriptors, addressFamily.packet, socketType.raw, 0)
 if (!opened.ok) throw new Error(opened.error.message)
-const memberships = new Memberships(opened.value, loopback, { descriptors })
+const memberships = new MulticastMemberships(opened.value, loopback, { descriptors })
 const groups = Array.from({ length: Number(process.argv[2]) }, (_, i) =>
   Uint8Array.of(0x33, 0x33, 0xff, 1, i >> 8, i & 0xff),
 )

@@ -4,7 +4,7 @@ import fs from "node:fs"
 import { isDeepStrictEqual } from "node:util"
 import type { SyscallResult } from "../../../../io/outcome.ts"
 import { createPacketPort } from "../../../../io/packet-port.ts"
-import { createRawLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/raw-loop.ts"
 
 const ip = (...commands: readonly string[]) => execFileSync("ip", ["-batch", "-"], { input: commands.join("\n") })
 
@@ -13,7 +13,7 @@ function valueOf<Value>(outcome: SyscallResult<Value>): Value {
   return outcome.value
 }
 
-const loop = createRawLoop()
+const loop = createPollLoop()
 const port = createPacketPort(loop)
 const cached = () => valueOf(port.interfaces("cached"))
 

@@ -3,11 +3,11 @@
 import koffi from "koffi"
 import { buildArpRequestFrame } from "../../../../protocols/arp/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { Descriptors, createDescriptorTable } from "../../../../io/descriptors.ts"
+import { DescriptorTable, createDescriptorTable } from "../../../../io/descriptors.ts"
 import { errno, socketLevel } from "../../../../io/linux.ts"
 import { assembleBpf } from "../../../../io/packet-filters.ts"
 import { openPacketSocket } from "../../../../io/packet-socket.ts"
-import type { RawLoop } from "../../../../io/raw-loop.ts"
+import type { PollLoop } from "../../../../io/raw-loop.ts"
 import { getBufferAddress } from "../../../../io/system-calls.ts"
 
 const setsockopt = process.arch === "x64" ? 54 : 208
@@ -33,12 +33,12 @@ if (prctl(noNewPrivileges, 1, null, 0, 0) !== 0 || prctl(seccomp, byFilter, prog
 
 const ready: (() => void)[] = []
 const loop = {
-  descriptors: new Descriptors(createDescriptorTable()),
+  descriptors: new DescriptorTable(createDescriptorTable()),
   add(_: number, run: () => void) {
     ready.push(run)
     return () => undefined
   },
-} as unknown as RawLoop
+} as unknown as PollLoop
 const loopback = 1
 const received: number[] = []
 const open = (which: number) => {

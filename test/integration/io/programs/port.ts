@@ -1,7 +1,7 @@
 // Runs a packet port on the main thread. Commands and events are JSON lines.
 import { createInterface } from "node:readline"
 import { createPacketPort } from "../../../../io/packet-port.ts"
-import { createRawLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/raw-loop.ts"
 import type { PacketFilter, PacketPort, PacketSocket } from "../../../../supervision/environment.ts"
 
 export type PortCommand =
@@ -13,7 +13,7 @@ export type PortCommand =
   | { readonly kind: "leave"; readonly hex: string }
   | { readonly kind: "close" }
 
-const loop = createRawLoop()
+const loop = createPollLoop()
 const port: PacketPort = createPacketPort(loop)
 let socket: PacketSocket | undefined
 

@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from "node:fs"
 import { parentPort, workerData } from "node:worker_threads"
 import { ThreadPriority, type PriorityChange } from "../../../../io/priority.ts"
-import { createRawLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/raw-loop.ts"
 
 /** Field 41 of proc_pid_stat(5); the name in field 2 may hold anything but ends with the last parenthesis. */
 function policy(thread: string): number {
@@ -20,7 +20,7 @@ export type PriorityReport =
   | { readonly kind: "rested"; readonly usedMs: number }
 
 const post = (report: PriorityReport) => parentPort?.postMessage(report, [])
-const loop = createRawLoop()
+const loop = createPollLoop()
 const priority = new ThreadPriority(loop.timers, (change) => post({ kind: "changed", change, policies: policies() }))
 post({ kind: "begun", ok: priority.preferThisThread().ok, policies: policies() })
 

@@ -1,6 +1,6 @@
 import test from "ava"
 import { replayDecisions } from "../../../../actors/history/replay.ts"
-import type { TreeNode } from "../../../../supervision/introspection.ts"
+import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import type { Random } from "../../../../supervision/environment.ts"
 import { simulate, type Simulator } from "../../../../supervision/simulator/environment.ts"
@@ -10,7 +10,7 @@ import { startController, type RunningController, injectWriteFailures } from "..
 import { MemoryConfigMap } from "../../../support/memory-config-map.ts"
 
 const SEEDS = 100
-const pathsOf = (node: TreeNode): string[] => [node.path, ...node.children.flatMap(pathsOf)]
+const pathsOf = (node: ActorTreeNode): string[] => [node.path, ...node.children.flatMap(pathsOf)]
 
 /** Records the sequence of distinct statuses of each Service. */
 function recordStatuses(running: RunningController): Map<string, string[]> {

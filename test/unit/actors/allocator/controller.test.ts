@@ -1,5 +1,5 @@
 import test from "ava"
-import type { TreeNode } from "../../../../supervision/introspection.ts"
+import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
 import { until } from "../../../support/supervision/harness.ts"
 import { startController } from "../../../support/allocator/running.ts"
@@ -259,7 +259,7 @@ test("the actor tree has one actor per pool and per Service", async (t) => {
   api.putService(service("ns/web"))
   await until(() => addresses("ns/web") !== "")
   const paths: string[] = []
-  const walk = (node: TreeNode) => {
+  const walk = (node: ActorTreeNode) => {
     paths.push(node.path)
     for (const child of node.children) walk(child)
   }

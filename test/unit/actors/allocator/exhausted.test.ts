@@ -7,7 +7,7 @@ import {
   cacheExhaustedPools,
 } from "../../../../actors/allocator/exhausted.ts"
 import type { ServiceReconcileResult } from "../../../../actors/allocator/messages.ts"
-import { type SharingTerms, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
+import { type SharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
 import { onAddressReleased, onReconciled } from "../../../../actors/allocator/reconcile.ts"
 import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"
@@ -19,7 +19,7 @@ import { dualStack, service } from "../../../support/service.ts"
 import { settled, until } from "../../../support/supervision/harness.ts"
 import { startController, type RunningController } from "../../../support/allocator/running.ts"
 
-const terms = (key: string, sharing = ""): SharingTerms => ({ key, ports: ["TCP/80"], sharing, backend: "" })
+const terms = (key: string, sharing = ""): SharingConstraints => ({ key, ports: ["TCP/80"], sharing, backend: "" })
 const state = (...exhausted: string[]) => ({
   directory: { definitions: new Map(), refs: new Map(), exhausted: new Set(exhausted) as ReadonlySet<string> },
   running: undefined as { key: string; mode: "converge"; mayHaveChanged: boolean } | undefined,

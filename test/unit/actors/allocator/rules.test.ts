@@ -8,7 +8,11 @@ import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { getStackFamily } from "../../../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "../../../../actors/allocator/log-lines.ts"
 import { describeAllocationRefusal } from "../../../../decisions/allocation/reasons.ts"
-import { parseRequestedAddresses, getRequestedPool, getSharingTerms } from "../../../../decisions/allocation/request.ts"
+import {
+  parseRequestedAddresses,
+  getRequestedPool,
+  getSharingConstraints,
+} from "../../../../decisions/allocation/request.ts"
 import type { IPAddressPoolSpec, NamespaceFacts, ServiceFacts } from "../../../../config/facts.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { Pool } from "../../../../config/snapshot.ts"
@@ -52,7 +56,7 @@ for (const [what, facts, want] of [
   ["Local without a selector", { externalTrafficPolicy: "Local", selector: {} }, { backend: "" }],
   ["Cluster: no backend key", { externalTrafficPolicy: "Cluster", selector }, { backend: "" }],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, object])[])
-  test(`keys of a Service: ${what}`, (t) => t.like(getSharingTerms(service("ns/web", facts)), want))
+  test(`keys of a Service: ${what}`, (t) => t.like(getSharingConstraints(service("ns/web", facts)), want))
 
 const key = { annotations: { "metallb.io/allow-shared-ip": "k", "metallb.io/loadBalancerIPs": "10.0.0.1" } }
 const local = { ...key, externalTrafficPolicy: "Local" }

@@ -1,7 +1,7 @@
 import test from "ava"
 import {
   receiveMembers,
-  type Membership,
+  type GossipMembership,
   initialMembership,
   acceptMembers,
   restartMembership,
@@ -17,7 +17,7 @@ const ring = (states: Partial<Record<keyof typeof addresses, Member["state"]>>):
     port: 7946,
     state,
   }))
-const inForce = ({ speakers }: Membership) => (speakers === "unknown" ? speakers : [...speakers].join(""))
+const inForce = ({ speakers }: GossipMembership) => (speakers === "unknown" ? speakers : [...speakers].join(""))
 
 test("alive and suspect members count, dead and departed ones do not", (t) => {
   t.is(inForce(receiveMembers(initialMembership, ring({ a: "alive", b: "suspect", c: "dead" }), pods)), "ab")

@@ -1,7 +1,7 @@
 import test from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
 import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
-import type { Feed, FeedListener } from "../../../../kubernetes/client/feed.ts"
+import type { Informer, InformerListener } from "../../../../kubernetes/client/informer.ts"
 import { createFrrK8sHost } from "../../../../kubernetes/client/frr-k8s.ts"
 import { err, ok } from "../../../../common/result.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
@@ -11,7 +11,7 @@ import { exampleRouter } from "../../../support/frr/examples.ts"
 /** An API server that stores one object, and notifies watchers of each write. */
 function started() {
   const { time, pass } = clock()
-  const listeners: FeedListener<unknown>[] = []
+  const listeners: InformerListener<unknown>[] = []
   const writtenAtMs: number[] = []
   let object: unknown
   const request: Cluster["request"] = async ({ verb, body }) => {
@@ -26,7 +26,7 @@ function started() {
       ? err({ kind: "refused", status: 404, reason: "NotFound", message: "not found" })
       : ok(object)
   }
-  const feed = <T>(): Feed<T> => ({
+  const informer = <T>(): Informer<T> => ({
     values: new Map(),
     listed: true,
     connection: { kind: "connected" },
@@ -40,7 +40,7 @@ function started() {
     cluster,
     namespace: "metallb-system",
     nodeName: "node-a",
-    feed,
+    informer,
     log: memoryLog(),
     time,
   })

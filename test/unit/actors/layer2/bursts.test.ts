@@ -1,6 +1,6 @@
 import test from "ava"
 import {
-  addAnnouncements,
+  queueGratuitousAnnouncements,
   type AnnouncementBursts,
   updateBursts,
   getNextBurstDelayMs,
@@ -35,7 +35,7 @@ function run(
 
 test("an extra announcement is sent at once, and neither shifts nor starts a burst", (t) => {
   const [, running] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 3300)
-  const [sent, rest] = run(addAnnouncements(running, [a, b]), 3300, 60_000)
+  const [sent, rest] = run(queueGratuitousAnnouncements(running, [a, b]), 3300, 60_000)
   t.deepEqual(sent, [`3300 ${a}`, `3300 ${b}`, `4300 ${a}`, `5400 ${a}`])
   t.is(rest.size, 0)
 })

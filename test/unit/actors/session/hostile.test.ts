@@ -3,7 +3,7 @@ import type { DesiredPeer, SessionSettings } from "../../../../actors/session/me
 import { encode, type Message } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
-import type { TreeNode } from "../../../../supervision/introspection.ts"
+import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { type FakePeer, type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
@@ -67,7 +67,7 @@ const attributes = {
 
 /** Returns the mailbox length of the session's actor. */
 async function waiting(speaker: Speaker, name: string): Promise<number> {
-  const find = (node: TreeNode): TreeNode | undefined =>
+  const find = (node: ActorTreeNode): ActorTreeNode | undefined =>
     node.path.endsWith(`/${name}`) ? node : node.children.map(find).find((found) => found !== undefined)
   return find(await speaker.system.snapshot())?.mailbox.length ?? 0
 }

@@ -20,7 +20,7 @@ async function withFullBuffer(t: ExecutionContext) {
   const connection = openConnection(
     createRealEnvironment({ timers: simulator.environment("node").timers }),
     { address, port, timeoutMs: 30_000 },
-    { counters: createMessageCounters(), keepUpdates: false },
+    { counters: createMessageCounters(), shouldKeepUpdates: false },
     {
       events: (events) => seen.events.push(...events),
       drained: () => (seen.drained = true),

@@ -11,7 +11,7 @@ const waiting = (key: string, length: number, transmits: number, order: number):
   transmits,
   order,
   isLeave: false,
-  accuses: false,
+  isAccusation: false,
 })
 const orders = (messages: readonly Uint8Array[]) => messages.map((bytes) => bytes[0])
 

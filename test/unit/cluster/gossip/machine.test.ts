@@ -91,7 +91,7 @@ function ringFor({ id, before, message: incoming }: Transition): SwimState {
       port: before.port,
       incarnation: 5,
     }
-    const leaving = id.startsWith("self-leaving") ? "under way" : "no"
+    const leaving = id.startsWith("self-leaving") ? "in-progress" : "no"
     return { ...state, nodes: new Map([...state.nodes, [SELF, self]]), incarnation: 5, leaving, queue: [] }
   }
   if (before) {

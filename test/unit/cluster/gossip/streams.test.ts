@@ -1,7 +1,7 @@
 import test from "ava"
 import { randomBytes } from "node:crypto"
 import { inboundStreamLimits } from "../../../../cluster/stream-eviction.ts"
-import { KnownRing } from "../../../../cluster/known-ring.ts"
+import { KnownMemberAddresses } from "../../../../cluster/known-ring.ts"
 import type { SwimState } from "../../../../cluster/swim/state.ts"
 import { PeerKeys } from "../../../../cluster/peer-keys.ts"
 import { GossipStreams } from "../../../../cluster/streams.ts"
@@ -18,7 +18,7 @@ const member = "10.0.0.2"
 function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   const requests: { exchange: string; message: StreamMessage }[] = []
   const errors: Record<string, number> = {}
-  const ring = new KnownRing()
+  const ring = new KnownMemberAddresses()
   ring.update(machineWith(nodes), true)
   const streams = new GossipStreams({
     network: { openUdp: never, listenTcp: never, connectTcp: never },

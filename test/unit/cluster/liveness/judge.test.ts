@@ -1,5 +1,5 @@
 import test from "ava"
-import { type SilenceEvidence, judgeSilence } from "../../../../cluster/liveness/judge.ts"
+import { type SilenceEvidence, classifySilence } from "../../../../cluster/liveness/judge.ts"
 
 const gone: SilenceEvidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
 
@@ -15,12 +15,12 @@ const cases: readonly (readonly [string, Partial<SilenceEvidence>, string])[] = 
 for (const [title, change, cause] of cases)
   test(`${title} needs six missed pings and the full wait`, (t) => {
     const evidence = { ...gone, ...change }
-    t.is<unknown, string>(judgeSilence(evidence), cause)
-    t.is(judgeSilence({ ...evidence, silentMs: evidence.silentMs - 1 }), undefined)
-    t.is(judgeSilence({ ...evidence, missedPings: 5 }), undefined)
+    t.is<unknown, string>(classifySilence(evidence), cause)
+    t.is(classifySilence({ ...evidence, silentMs: evidence.silentMs - 1 }), undefined)
+    t.is(classifySilence({ ...evidence, missedPings: 5 }), undefined)
   })
 
 test("a refused connection needs four missed pings and no wait", (t) => {
-  t.is(judgeSilence({ ...gone, port: "refused", silentMs: 0, missedPings: 4 }), "process-dead")
-  t.is(judgeSilence({ ...gone, port: "refused", missedPings: 3 }), undefined)
+  t.is(classifySilence({ ...gone, port: "refused", silentMs: 0, missedPings: 4 }), "process-dead")
+  t.is(classifySilence({ ...gone, port: "refused", missedPings: 3 }), undefined)
 })

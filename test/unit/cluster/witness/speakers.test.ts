@@ -71,7 +71,7 @@ test("fence: the older claim yields, and returns when the newer one has expired"
     t.deepEqual(await answering(it), ["bravo"], `seed ${seed}`)
     t.deepEqual((await it.status("charlie"))?.witness?.left, [web])
     t.deepEqual(memory.holders(web), ["bravo"])
-    t.is(it.logged("leftByWitness").length, 1)
+    t.is(it.logged("witnessYield").length, 1)
     it.sim.network.killProcess("bravo")
     it.sim.network.killProcess("alpha")
     const tookMs = await it.answeredBy("charlie", 15_000)
@@ -126,7 +126,7 @@ test("kills and restarts without a partition are not a split brain", async (t) =
       await it.sim.runFor(9000)
     }
     t.deepEqual(splits(it), [], `seed ${seed}`)
-    t.deepEqual(it.logged("leftByWitness"), [], `seed ${seed}`)
+    t.deepEqual(it.logged("witnessYield"), [], `seed ${seed}`)
   })
 })
 

@@ -4,8 +4,12 @@ import { AllocationTable } from "../../../../decisions/allocation/allocation-tab
 import { checkPoolAccess } from "../../../../decisions/allocation/compatibility.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { prefersDualStack, hasSameAddresses } from "../../../../decisions/allocation/families.ts"
-import { FreeSpace } from "../../../../decisions/allocation/free-space.ts"
-import { parseRequestedAddresses, getRequestedPool, getSharingTerms } from "../../../../decisions/allocation/request.ts"
+import { FreeAddressIndex } from "../../../../decisions/allocation/free-space.ts"
+import {
+  parseRequestedAddresses,
+  getRequestedPool,
+  getSharingConstraints,
+} from "../../../../decisions/allocation/request.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { arbitraryPools, arbitraryService, serviceKeys } from "../../../support/arbitrary-cluster.ts"
@@ -126,7 +130,7 @@ function keepable(facts: ServiceFacts, naive: ReferenceTable): boolean {
     facts.type === "LoadBalancer" &&
     owner !== undefined &&
     checkPoolAccess(owner, facts) === undefined &&
-    addresses.every((ip) => naive.may(getSharingTerms(facts), ip)) &&
+    addresses.every((ip) => naive.may(getSharingConstraints(facts), ip)) &&
     (addresses.length === wanted || (wanted === 2 && prefersDualStack(facts))) &&
     (wanted === 2 || addresses[0]?.includes(":") === facts.clusterIPs[0]?.includes(":")) &&
     ["", owner.name].includes(getRequestedPool(facts)) &&
@@ -139,7 +143,7 @@ test("FreeSpace returns the lowest free address after any sequence of changes", 
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 80 }), (operations) => {
       const usable = (n: bigint) => n % 7n !== 0n
-      const space = new FreeSpace(10n, 30n, usable)
+      const space = new FreeAddressIndex(10n, 30n, usable)
       const taken = new Set<bigint>()
       for (const { number, take } of operations) {
         if (take) space.take(number)

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "../../../../kubernetes/client/facts/cluster.ts"
-import { toSliceFacts } from "../../../../kubernetes/client/facts/endpoints.ts"
+import { toEndpointSliceFacts } from "../../../../kubernetes/client/facts/endpoints.ts"
 import { toResourceFacts } from "../../../../kubernetes/client/facts/resource.ts"
 import { toServiceFacts } from "../../../../kubernetes/client/facts/service.ts"
 import { isObject } from "../../../../kubernetes/client/json.ts"
@@ -63,7 +63,7 @@ test("a slice belongs to the Service its label names; absent conditions stay abs
       { addresses: ["10.0.0.3"], nodeName: "n2", conditions: { ready: false } },
     ],
   }
-  t.deepEqual(toSliceFacts(slice), {
+  t.deepEqual(toEndpointSliceFacts(slice), {
     service: "shop/web",
     endpoints: [
       { addresses: ["10.0.0.1"], nodeName: "n1", tcpPorts: [8080, 8443], ready: true, serving: true },
@@ -71,7 +71,7 @@ test("a slice belongs to the Service its label names; absent conditions stay abs
       { addresses: ["10.0.0.3"], nodeName: "n2", tcpPorts: [8080, 8443], ready: false },
     ],
   })
-  t.is(toSliceFacts({ ...slice, metadata: { name: "x", namespace: "shop" } }), undefined)
+  t.is(toEndpointSliceFacts({ ...slice, metadata: { name: "x", namespace: "shop" } }), undefined)
 })
 
 test("a Node's facts have its labels, internal addresses and network availability", (t) => {
@@ -137,7 +137,7 @@ test("malformed objects never throw", (t) => {
   fc.assert(
     fc.property(branch, (object) => {
       const value = isObject(object) ? object : {}
-      for (const translate of [toServiceFacts, toSliceFacts, toNodeFacts, toNamespaceFacts, toSpeakerPodFacts])
+      for (const translate of [toServiceFacts, toEndpointSliceFacts, toNodeFacts, toNamespaceFacts, toSpeakerPodFacts])
         translate(value)
       toResourceFacts(value, "IPAddressPool")
     }),

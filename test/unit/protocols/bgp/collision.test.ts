@@ -8,7 +8,7 @@ const config = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs
 const session = (state: State, ours = "10.0.0.1", theirs = "10.0.0.2", peerASN = 64513): Session => {
   const negotiated = { peerIdentifier: theirs as Ip, peerASN } as NegotiatedParameters
   const open = state === "open-confirm" || state === "established"
-  return { ...createSession(config), started: true, state, identifier: ours as Ip, ...(open ? { negotiated } : {}) }
+  return { ...createSession(config), isStarted: true, state, identifier: ours as Ip, ...(open ? { negotiated } : {}) }
 }
 
 const states: readonly State[] = ["idle", "connect", "active", "open-sent", "open-confirm", "established"]

@@ -6,7 +6,7 @@ import {
   emptyRibIn,
   type ImportContext,
   importUpdate,
-  type Rejection,
+  type ImportRejection,
   importRejections,
 } from "../../../../protocols/bgp/rib-in.ts"
 import type { ReceivedUpdate } from "../../../../protocols/bgp/update.ts"
@@ -148,7 +148,7 @@ for (const [reason, input, change] of [
   ["next-hop", update(["10.0.0.0/8"], { attributes: { ...plain, nextHop: "224.0.0.5" as Ip } }), {}],
   ["next-hop", update([], v6("::ffff:192.0.2.2".slice(7), "2001:db8:7::/48")), {}],
   ["maximum", update(["10.0.0.0/8"]), { policy: { ...everything, maximum: 0 } }],
-] as const satisfies readonly (readonly [Rejection, ReceivedUpdate, object])[])
+] as const satisfies readonly (readonly [ImportRejection, ReceivedUpdate, object])[])
   test(`rejected, ${reason}: ${JSON.stringify([...input.nlri, ...(input.attributes.mpReach?.nlri ?? [])].map(({ text }) => text))} by ${input.attributes.nextHop ?? input.attributes.mpReach?.nextHop}`, (t) => {
     const rib = emptyRibIn()
     const { policy = everything, context: around = context } = change as {

@@ -497,7 +497,7 @@ test("for any events, there is at most one connection, none leaks, and the sessi
           session = next
           const connected = session.state !== "idle" && session.state !== "active"
           if (connections !== (connected ? 1 : 0)) return false
-          if (session.started && !connected && !retry) return false
+          if (session.isStarted && !connected && !retry) return false
         }
         return true
       },

@@ -1,4 +1,4 @@
-import { createRawLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/raw-loop.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -24,7 +24,7 @@ const sleeper: Actor<undefined, undefined, SleeperMessage> = {
 const silent = () => {}
 serveThread(sleeper, {
   environment() {
-    const loop = createRawLoop()
+    const loop = createPollLoop()
     return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate })
   },
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),

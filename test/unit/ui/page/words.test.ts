@@ -5,7 +5,7 @@ import type { ServiceModel } from "../../../../ui/model/view-model.ts"
 const place = { hash: "" }
 Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => null } })
 const { formatPoolSize } = await import("../../../../ui/web/page/pools.ts")
-const { arrowKeys } = await import("../../../../ui/web/page/services.ts")
+const { handleArrowKeys } = await import("../../../../ui/web/page/services.ts")
 
 test("the displayed size of a pool is accurate", (t) => {
   t.is(formatPoolSize(254), "254")
@@ -15,7 +15,7 @@ test("the displayed size of a pool is accurate", (t) => {
 
 test("the arrow keys move through the search results and keep the search", (t) => {
   const found = ["a", "b"].map((name): ServiceModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }))
-  const press = arrowKeys(found, "default/a", "is:problem")
+  const press = handleArrowKeys(found, "default/a", "is:problem")
   press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
   t.is(place.hash, "#/services/default/b?is%3Aproblem")
 })

@@ -2,7 +2,7 @@
 import { type Layer2Config, type Layer2Message, layer2Actor } from "../../../../../actors/layer2/layer2.ts"
 import type { Layer2State } from "../../../../../actors/layer2/state.ts"
 import { createPacketPort } from "../../../../../io/packet-port.ts"
-import { createRawLoop } from "../../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../../io/raw-loop.ts"
 import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
 import { serveThread } from "../../../../../supervision/thread.ts"
 import { log } from "./log.ts"
@@ -13,7 +13,7 @@ export interface ThreadConfig extends Layer2Config {
 
 serveThread<ThreadConfig, Layer2State, Layer2Message>(layer2Actor, {
   environment({ descriptors }) {
-    const loop = createRawLoop(descriptors)
+    const loop = createPollLoop(descriptors)
     return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: createPacketPort(loop) })
   },
   log: () => log,

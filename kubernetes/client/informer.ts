@@ -6,31 +6,31 @@ import { Reflector } from "./reflector.ts"
 import type { ClientClock } from "./time.ts"
 
 /** A cached collection with one watch and many listeners, like client-go's shared informer. */
-export interface Feed<T> {
+export interface Informer<T> {
   readonly values: ReadonlyMap<string, T>
   /** The first list is complete. */
   readonly listed: boolean
-  readonly connection: FeedConnection
+  readonly connection: InformerConnection
   /** True if the last request found that the CRD is not installed. */
   readonly missing: boolean
   /** Forces a relist, and resolves when it has been delivered. */
   relist(): Promise<void>
-  /** Listeners live as long as the feed. */
-  listen(listener: FeedListener<T>): void
+  /** Listeners live as long as the informer. */
+  listen(listener: InformerListener<T>): void
   stop(): Promise<void>
 }
 
-export type FeedConnection =
+export type InformerConnection =
   | { readonly kind: "connecting" | "connected" }
   | { readonly kind: "lost"; readonly reason: string }
 
-export interface FeedListener<T> {
+export interface InformerListener<T> {
   changed?(key: string, value: T | undefined): void
   listed?(): void
   connection?(): void
 }
 
-export interface FeedOptions<T> {
+export interface InformerOptions<T> {
   readonly cluster: Cluster
   readonly collection: Collection
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
@@ -39,13 +39,13 @@ export interface FeedOptions<T> {
 }
 
 /** Starts to list and watch a collection. Logs changes of the connection state. */
-export function startFeed<T>({ cluster, collection, keep, log, time }: FeedOptions<T>): Feed<T> {
-  const listeners: FeedListener<T>[] = []
+export function startInformer<T>({ cluster, collection, keep, log, time }: InformerOptions<T>): Informer<T> {
+  const listeners: InformerListener<T>[] = []
   let listed = false
   let missing = false
   let warned = false
   let unwatchable = false
-  let connection: FeedConnection = { kind: "connecting" }
+  let connection: InformerConnection = { kind: "connecting" }
   const { resource, kind, apiVersion, installedBy } = collection
 
   const reflector: Reflector<T> = new Reflector({
@@ -90,7 +90,7 @@ export function startFeed<T>({ cluster, collection, keep, log, time }: FeedOptio
     },
   })
 
-  function each(notify: (listener: FeedListener<T>) => void): void {
+  function each(notify: (listener: InformerListener<T>) => void): void {
     for (const listener of listeners) notify(listener)
   }
 
