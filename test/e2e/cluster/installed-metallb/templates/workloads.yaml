@@ -28,7 +28,7 @@ spec:
             - {name: METALLB_ML_SECRET_NAME, value: metallb-memberlist}
             - {name: METALLB_DEPLOYMENT, value: metallb-controller}
             - {name: METALLB_BGP_TYPE, value: frr-k8s}
-          readinessProbe: {httpGet: {path: /readyz, port: 17472}, periodSeconds: 1}
+          readinessProbe: {httpGet: {path: /readyz, port: 17472}, initialDelaySeconds: 10, periodSeconds: 1}
           volumeMounts: [{name: cert, mountPath: /tmp/k8s-webhook-server/serving-certs, readOnly: true}]
       volumes: [{name: cert, secret: {secretName: metallb-webhook-cert}}]
 ---
