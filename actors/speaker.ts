@@ -397,14 +397,14 @@ function spawnApi({ config, announcer }: SpeakerState, context: Context<Message>
     actor: apiActor,
     config: {
       api: config.api,
-      watched: {
+      watched: omitUndefined({
         services: true,
         endpoints: true,
         configuration: true,
         passwordSecrets: config.frr?.secrets !== "backend-only",
         nodes: true,
-        ...(labelSelector === undefined ? {} : { speakerPods: { labelSelector } }),
-      },
+        speakerPods: labelSelector === undefined ? undefined : { labelSelector },
+      }),
       subscriber: announcer,
     },
     started: () => ({ kind: "api-started" }),

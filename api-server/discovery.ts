@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
 import { computeStorageVersionHash } from "./names.ts"
 import type { JsonObject } from "./object.ts"
@@ -96,24 +97,23 @@ export function buildAggregatedDiscovery(registry: KindRegistry, core: boolean):
 }
 
 function aggregatedResource(kind: ServedKind): JsonObject {
-  return {
+  return omitUndefined({
     resource: kind.resource,
     responseKind: responseKind(own(kind)),
     scope: kind.namespaced ? "Namespaced" : "Cluster",
     singularResource: kind.singular,
     verbs: kind.verbs,
-    ...(kind.shortNames.length === 0 ? {} : { shortNames: kind.shortNames }),
-    ...(kind.categories.length === 0 ? {} : { categories: kind.categories }),
-    ...(kind.subresources.length === 0
-      ? {}
-      : {
-          subresources: kind.subresources.map((name) => ({
+    shortNames: kind.shortNames.length === 0 ? undefined : kind.shortNames,
+    categories: kind.categories.length === 0 ? undefined : kind.categories,
+    subresources:
+      kind.subresources.length === 0
+        ? undefined
+        : kind.subresources.map((name) => ({
             subresource: name,
             responseKind: responseKind(subKind(kind, name)),
             verbs: subVerbsOf(name),
           })),
-        }),
-  }
+  })
 }
 
 function responseKind([group, version, kind]: readonly [string, string, string]): JsonObject {
@@ -151,18 +151,18 @@ function resourceList(group: string, version: string, kinds: readonly ServedKind
     kind: "APIResourceList",
     groupVersion: getApiVersion({ group, version }),
     resources: kinds.flatMap((kind) => [
-      {
+      omitUndefined({
         name: kind.resource,
         singularName: kind.singular,
         namespaced: kind.namespaced,
         kind: kind.kind,
         verbs: kind.verbs,
-        ...(kind.shortNames.length === 0 ? {} : { shortNames: kind.shortNames }),
-        ...(kind.categories.length === 0 ? {} : { categories: kind.categories }),
-        ...(kind.verbs.includes("watch")
-          ? { storageVersionHash: computeStorageVersionHash(kind.group, kind.version, kind.kind) }
-          : {}),
-      },
+        shortNames: kind.shortNames.length === 0 ? undefined : kind.shortNames,
+        categories: kind.categories.length === 0 ? undefined : kind.categories,
+        storageVersionHash: kind.verbs.includes("watch")
+          ? computeStorageVersionHash(kind.group, kind.version, kind.kind)
+          : undefined,
+      }),
       ...kind.subresources.map((name) => {
         const [subGroup, subVersion, word] = subKind(kind, name)
         return {

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { parseObject, parsePatch, parseYamlText } from "./body.ts"
 import type { DeleteOptions } from "./deletion.ts"
 import { listObjects, buildListBody } from "./list.ts"
@@ -241,9 +242,9 @@ function deleteOptions(call: ResourceRequest): DeleteOptions & { readonly dryRun
   const uid = getStringAt(body, "preconditions", "uid")
   const resourceVersion = getStringAt(body, "preconditions", "resourceVersion")
   const dryRun = getAtPath(body, "dryRun")
-  return {
-    ...(uid === "" ? {} : { uid }),
-    ...(resourceVersion === "" ? {} : { resourceVersion }),
+  return omitUndefined({
+    uid: uid || undefined,
+    resourceVersion: resourceVersion || undefined,
     dryRun: Array.isArray(dryRun) && dryRun.includes("All"),
-  }
+  })
 }

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { toServedVersion } from "./forms.ts"
 import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
 import { isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
@@ -61,11 +62,11 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
   const next = more > 0 && last !== undefined ? encodeToken(revision, pathOf(last)) : ""
   return {
     items: items.map((object) => toServedVersion(kind, object)),
-    metadata: {
+    metadata: omitUndefined({
       resourceVersion: String(revision),
-      ...(next !== "" || kind.custom ? { continue: next } : {}),
-      ...(next !== "" && !selective ? { remainingItemCount: more } : {}),
-    },
+      continue: next !== "" || kind.custom ? next : undefined,
+      remainingItemCount: next !== "" && !selective ? more : undefined,
+    }),
   }
 }
 

@@ -105,12 +105,17 @@ export function invalidObjectError(
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))
   const unique = [...new Set(texts)]
   const text = unique.length === 1 ? unique[0] : `[${unique.join(", ")}]`
-  return new ApiError(422, "Invalid", `${full} "${name}" is invalid: ${text}`, {
-    name,
-    ...(group === "" ? {} : { group }),
-    kind: word,
-    causes,
-  })
+  return new ApiError(
+    422,
+    "Invalid",
+    `${full} "${name}" is invalid: ${text}`,
+    omitUndefined({
+      name,
+      group: group || undefined,
+      kind: word,
+      causes,
+    }),
+  )
 }
 
 /** Creates a 422 error for invalid request options, such as `PatchOptions`. */

@@ -1,4 +1,5 @@
 import { stringifyExactJson } from "../common/exact-json.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { formatAge } from "./duration.ts"
 import type { AdditionalPrinterColumn } from "./definition.ts"
 import { evaluateJsonPath } from "./jsonpath.ts"
@@ -27,12 +28,17 @@ export function buildTableResponse(
     apiVersion: `meta.k8s.io/${options.version}`,
     metadata: options.metadata,
     columnDefinitions: options.columns ? columns.map((column) => omit(column, "cell")) : null,
-    rows: rows.map((object) => ({
-      cells: columns.map((column) => column.cell(object, options.nowMs)),
-      ...(options.include === "None"
-        ? {}
-        : { object: options.include === "Object" ? object : toPartialObjectMetadata(object, options.version) }),
-    })),
+    rows: rows.map((object) =>
+      omitUndefined({
+        cells: columns.map((column) => column.cell(object, options.nowMs)),
+        object:
+          options.include === "None"
+            ? undefined
+            : options.include === "Object"
+              ? object
+              : toPartialObjectMetadata(object, options.version),
+      }),
+    ),
   }
 }
 

@@ -92,7 +92,7 @@ export async function runController(context: DaemonContext): Promise<number> {
     const controller = system.spawn({
       id: "controller",
       actor: controllerActor,
-      config: { ...config, retention, probeStore, ...(loadBalancerClass === "" ? {} : { loadBalancerClass }) },
+      config: omitUndefined({ ...config, retention, probeStore, loadBalancerClass: loadBalancerClass || undefined }),
     })
     const beginWork = async () => {
       // The previous leader may have assigned addresses that the watch has not delivered yet.

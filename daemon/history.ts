@@ -124,11 +124,11 @@ function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { rea
   const waitSeconds = Number(wait ?? 0)
   if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait must be 0 to ${maxWaitSeconds} seconds`
   const header = query.getAll("subject")
-  return {
+  return omitUndefined({
     subjects: header.includes(self) ? [] : header,
     facts: query.get("facts") === "true",
     waitMs: waitSeconds * 1000,
-    ...(since !== undefined && { sinceMs: Number(since) }),
-    ...(after !== undefined && { after }),
-  }
+    sinceMs: since !== undefined ? Number(since) : undefined,
+    after,
+  })
 }

@@ -89,13 +89,16 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   const secret = gossip && loadGossipSecret(cluster.value, context)
   const keyed = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
   const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
-  const api = createClusterApi(cluster.value, {
-    namespace,
-    podName: flags.text("pod-name"),
-    isSpeaker: true,
-    ...(sidecar && { readExtras: (text) => sidecar.extras(text) }),
-    log,
-  })
+  const api = createClusterApi(
+    cluster.value,
+    omitUndefined({
+      namespace,
+      podName: flags.text("pod-name"),
+      isSpeaker: true,
+      readExtras: sidecar && ((text) => sidecar.extras(text)),
+      log,
+    }),
+  )
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const frr = backend.kind === "frr-k8s" ? api.frrK8s({ namespace: backend.namespace, nodeName }) : sidecar
   // Removes an FRRConfiguration left by the frr-k8s backend. Otherwise FRR and this speaker would compete for the
@@ -312,7 +315,7 @@ function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["t
     descriptors: createDescriptorTable(),
     stepDowns: stepDowns.layer2,
     excludeInterfaces,
-    ...(repeatSeconds === 0 ? {} : { repeatSeconds }),
+    repeatSeconds: repeatSeconds === 0 ? undefined : repeatSeconds,
     maxPacketsPerSecond: packetLimit || undefined,
     promiscuousInterfaces: interfacesOf(flags, "layer2-promiscuous", "promiscuousInterfaces"),
     allMulticastInterfaces: interfacesOf(flags, "layer2-allmulti", "allMulticastInterfaces"),
@@ -348,11 +351,11 @@ function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): 
     bindPort: port === "" ? 7946 : Number(port),
     profile: readMemberlistSettings() ?? (flags.boolean("ml-wan-config") ? "wan" : "lan"),
     isSilentUntilPeers: true,
-    nodeMeta: {
+    nodeMeta: omitUndefined({
       version: nodeMetaVersion,
       macs: [],
-      ...(flags.boolean("layer2-liveness") ? {} : { isLivenessOff: true }),
-    },
+      isLivenessOff: flags.boolean("layer2-liveness") ? undefined : true,
+    }),
   }
   const resolved = resolveGossipConfig(config)
   if (!resolved.ok) throw new UserError(resolved.error)

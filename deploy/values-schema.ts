@@ -147,7 +147,10 @@ function objectSchema(map: YAMLMap, path: readonly string[], besides: Readonly<R
   for (const [at, pair] of map.items.entries()) {
     const name = String(pair.key)
     const description = commentOn(map, at)
-    properties[name] = { ...(description === "" ? {} : { description }), ...schemaOf(pair.value, [...path, name]) }
+    properties[name] = omitUndefined({
+      description: description || undefined,
+      ...schemaOf(pair.value, [...path, name]),
+    })
   }
   return {
     type: "object",

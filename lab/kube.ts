@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
@@ -56,11 +57,14 @@ export function getCollectionPath(
 /** Returns a minimal client for an API server without authentication. */
 export function createKubeClient(url: string): KubeClient {
   const call = async (method: string, path: string, body?: unknown, type = "application/json") => {
-    const response = await fetch(url + path, {
-      method,
-      headers: { "content-type": type },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    })
+    const response = await fetch(
+      url + path,
+      omitUndefined({
+        method,
+        headers: { "content-type": type },
+        body: body === undefined ? undefined : JSON.stringify(body),
+      }),
+    )
     const answer = (await response.json()) as LabObject & { message?: string; items?: LabObject[] }
     return { status: response.status, answer }
   }

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { LabObject } from "./kube.ts"
 import { type Host, type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
 
@@ -99,11 +100,11 @@ export function buildService(name: string, pool?: string, dualStack = false): La
   return {
     apiVersion: "v1",
     kind: "Service",
-    metadata: {
+    metadata: omitUndefined({
       name,
       namespace: "default",
-      ...(pool === undefined ? {} : { annotations: { "metallb.io/address-pool": pool } }),
-    },
+      annotations: pool === undefined ? undefined : { "metallb.io/address-pool": pool },
+    }),
     spec: {
       type: "LoadBalancer",
       selector: { app: "hello" },

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../common/collections.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Context } from "./actor.ts"
 import type { ActorRef } from "./reference.ts"
 
@@ -84,7 +85,13 @@ export class DesiredState<Header, Key, Value> {
     this.#changes = new Map()
     const baseVersion = this.#version++
     if (baseVersion === 0) return this.fullUpdate()
-    return { ...this.#origin, baseVersion, version: this.#version, ...(hasNewHeader && { header }), entries }
+    return omitUndefined({
+      ...this.#origin,
+      baseVersion,
+      version: this.#version,
+      header: hasNewHeader ? header : undefined,
+      entries,
+    })
   }
 
   /** Returns the full state, or undefined if there is none yet. */

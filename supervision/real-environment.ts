@@ -1,4 +1,5 @@
 import { randomFillSync } from "node:crypto"
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { connectTcp, listenTcp } from "./real-tcp.ts"
 import { openUdp } from "./real-udp.ts"
 import type { Cancel, DatagramPort, Network, NetworkError, PacketPort, Random, Environment } from "./environment.ts"
@@ -8,7 +9,7 @@ export type EnvironmentParts = Partial<Omit<Environment, "network">> & { readonl
 
 /** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
 export function createRealEnvironment(parts: EnvironmentParts = {}): Environment {
-  return {
+  return omitUndefined({
     clock: parts.clock ?? { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     timers: parts.timers ?? { after },
     immediate: parts.immediate ?? soon,
@@ -16,11 +17,11 @@ export function createRealEnvironment(parts: EnvironmentParts = {}): Environment
     network: { openUdp, listenTcp, connectTcp, ...parts.network },
     packets: parts.packets ?? noPackets,
     datagrams: parts.datagrams ?? noDatagrams,
-    ...(parts.routing === undefined ? {} : { routing: parts.routing }),
-    ...(parts.host === undefined ? {} : { host: parts.host }),
-    ...(parts.realTime === undefined ? {} : { realTime: parts.realTime }),
-    ...(parts.interleave === undefined ? {} : { interleave: parts.interleave }),
-  }
+    routing: parts.routing,
+    host: parts.host,
+    realTime: parts.realTime,
+    interleave: parts.interleave,
+  })
 }
 
 /** The maximum delay of Node's timers. A longer one would fire immediately. */

@@ -48,20 +48,20 @@ const hungWorkers = new Map<string, Set<Promise<void>>>()
 /** Creates the child spec of an actor that runs in a worker thread. */
 export function createThreadSpec(thread: ModuleThread): ResolvedChildSpec {
   const { id, config, restart, shutdownMs, started } = thread
-  return {
+  return omitUndefined({
     id,
     actor: { kind: "thread", start: () => undefined, receive: (state) => state },
     config,
     restart,
     shutdownMs,
-    ...(started === undefined ? {} : { started }),
+    started,
     create: (kernel, parent, spec) => {
       const host = new ThreadHost(kernel, thread)
       const actor = { ...spec.actor, start: () => host.start(cell), stop: () => host.stop() }
       const cell = new ThreadCell(kernel, parent, { ...spec, actor }, host)
       return kernel.adopt(cell)
     },
-  }
+  })
 }
 
 /** A proxy in the parent thread that forwards messages to the worker. */

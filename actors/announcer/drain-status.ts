@@ -88,7 +88,14 @@ function layer2Status(
   if (!isAnnouncedLocally && !wasAnnouncedLocally && !isUnannounced) return undefined
   const localState = isDrained ? "retained" : "announced"
   const state = isAnnouncedLocally ? localState : isUnannounced ? "unannounced" : isDone ? "moved" : "handing-over"
-  return { service: service.key, protocol: "layer2", ips, state, ...(to && { to }), isOnlyCandidate: to === undefined }
+  return omitUndefined({
+    service: service.key,
+    protocol: "layer2",
+    ips,
+    state,
+    to: to || undefined,
+    isOnlyCandidate: to === undefined,
+  })
 }
 
 function bgpStatus(

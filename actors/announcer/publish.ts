@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { takeAll } from "../../common/collections.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -211,7 +212,10 @@ export function resendLayer2Table(state: AnnouncerState, context: Context<Announ
     [...listTakenOverAddresses(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )
   if (update !== undefined)
-    context.send(state.config.layer2, { kind: "table", update, ...(taken.size > 0 && { taken }) })
+    context.send(
+      state.config.layer2,
+      omitUndefined({ kind: "table", update, taken: taken.size > 0 ? taken : undefined }),
+    )
 }
 
 /** Sends a started or restarted thread its subscriptions and its full state. */

@@ -40,7 +40,7 @@ export function collectNetworkState(
   view: ClusterView | undefined,
 ): Layer2NetworkState {
   const ineligibleReason = view && findIneligibleReason(view, view.nodeName)
-  return {
+  return omitUndefined({
     kind: "neighbours",
     liveMembers: new Set([...byName.values()].flatMap(({ name, state }) => (state === "dead" ? [] : [name]))),
     yielded: report?.liveness?.yielded ?? [],
@@ -48,7 +48,9 @@ export function collectNetworkState(
     counters: { requests: report?.requestsReceived ?? {}, replies: report?.responsesSent ?? {} },
     macs: report?.macs ?? [],
     conflicts: witness.report?.conflicts ?? [],
-    ...(ineligibleReason !== undefined &&
-      ineligibleReason !== "leaving" && { handOverReason: describeIneligibleReason(ineligibleReason) }),
-  }
+    handOverReason:
+      ineligibleReason !== undefined && ineligibleReason !== "leaving"
+        ? describeIneligibleReason(ineligibleReason)
+        : undefined,
+  })
 }

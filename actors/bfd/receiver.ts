@@ -105,7 +105,7 @@ export class BfdReceiver {
       // A looped Echo packet has crossed one hop. This also keeps two reflectors from bouncing it between them.
       ttl: isEcho ? 254 : 255,
       interface: vrf,
-      ...(this.#shared ? { shared: true as const } : {}),
+      shared: this.#shared ? true : undefined,
     })
     const opened = this.#environment.datagrams.open(at, {
       datagram: (bytes, from, arrival) => this.#receive(bytes, from, arrival, which),

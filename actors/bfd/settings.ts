@@ -68,14 +68,14 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
     omitUndefined({
       peer,
       local,
-      settings: {
+      settings: omitUndefined({
         desiredMinTxUs: valueOf(profile, "transmitInterval") * 1000,
         requiredMinRxUs: valueOf(profile, "receiveInterval") * 1000,
         detectMultiplier: valueOf(profile, "detectMultiplier"),
         passive: profile.passiveMode === true,
         requiredMinEchoRxUs: multihop ? 0 : valueOf(profile, "echoInterval") * 1000,
-        ...(echo ? { echoIntervalUs: valueOf(profile, "echoInterval") * 1000 } : {}),
-      },
+        echoIntervalUs: echo ? valueOf(profile, "echoInterval") * 1000 : undefined,
+      }),
       withoutEcho,
     }),
   )

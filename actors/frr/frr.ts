@@ -141,11 +141,11 @@ function scheduleReport(state: FrrState, context: Context<Message>): FrrState {
 function publish(state: FrrState, context: Context<Message>): FrrState {
   const { subscriber, peers = [], known, status, reported } = state
   if (subscriber === undefined) return state
-  const report: BgpReport = {
+  const report: BgpReport = omitUndefined({
     kind: "bgp-report",
     sessions: buildFrrSessionReports(peers, known, status),
-    ...(status.problem !== undefined && { problem: withoutPasswords(status.problem, peers) }),
-  }
+    problem: status.problem !== undefined ? withoutPasswords(status.problem, peers) : undefined,
+  })
   if (isDeepStrictEqual(report, reported)) return state
   context.send(subscriber, report)
   return { ...state, reported: report, lastReportMs: context.environment.clock.monotonicMs() }

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { findSuccessor } from "../../decisions/announcement/layer2.ts"
@@ -39,7 +40,7 @@ export function buildAnnouncementEntry(
   const common = { atMs, service, protocol, reasons: describeAnnouncementReasons(verdict, protocol) }
   if (after !== undefined) return { ...common, type: "announcement-started", ips: after }
   const to = protocol === "layer2" ? leaderIn(verdict.decision, inputs.view.nodeName) : undefined
-  return { ...common, type: "announcement-ended", ips: before ?? [], ...(to !== undefined && { to }) }
+  return omitUndefined({ ...common, type: "announcement-ended", ips: before ?? [], to })
 }
 
 const leaderIn = (decision: ServiceDecision, nodeName: string): string | undefined =>

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type HistoryEntry, parseHistoryEntry, mentionsAny } from "./entry.ts"
 import { createCompletenessMarker, type RecordedFact, isRecordedFact, isFactLine } from "./facts.ts"
 import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
@@ -78,11 +79,11 @@ export class HistoryBuffer {
     const lines = this.#lines.slice(first).filter((line, i) => wanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
     const between = facts && olderActive.length > 0 ? [JSON.stringify(createCompletenessMarker(oldestMs ?? 0))] : []
-    return {
+    return omitUndefined({
       lines: [...olderActive, ...between, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
-      ...(this.#dropped > 0 && oldestMs !== undefined && { completeSinceMs: oldestMs }),
-    }
+      completeSinceMs: this.#dropped > 0 ? oldestMs : undefined,
+    })
   }
 
   /** Returns the active entries without facts, oldest first. */

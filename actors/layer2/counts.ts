@@ -1,4 +1,5 @@
 import { takeAll } from "../../common/collections.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { addRequesters, type Requester, type RequestersByAddress, maxRequesters } from "./requesters.ts"
 import type { Layer2Report } from "./messages.ts"
@@ -142,13 +143,13 @@ export class FrameTotals {
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
     const listed = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
       Object.fromEntries(isPartial ? changed.map((ip) => [ip, counts.get(ip) ?? 0] as const) : counts)
-    return {
-      ...(isPartial && { isPartial }),
+    return omitUndefined({
+      isPartial: isPartial || undefined,
       requestsReceived: listed(totals.requestsReceived),
       responsesSent: listed(totals.responsesSent),
       gratuitousSent: listed(totals.gratuitousSent),
-      ...(totals.dropped.size > 0 && { dropped: Object.fromEntries(totals.dropped) }),
-    }
+      dropped: totals.dropped.size > 0 ? Object.fromEntries(totals.dropped) : undefined,
+    })
   }
 }
 

@@ -1,5 +1,6 @@
 import type { AnswerOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
@@ -238,16 +239,19 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
     (ip) => toRankedAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
   const mac = formatMac(link.mac)
-  context.send(watch, {
-    kind: "desired",
-    generation,
-    link,
-    arp,
-    ndp,
-    desired: { self, mac, members, addresses, liveness, conflictPolicy },
-    ...(changed && { removed: changed.filter((ip) => !watched.has(ip)) }),
-    adopt: inheritedOverrides(state, addresses),
-  })
+  context.send(
+    watch,
+    omitUndefined({
+      kind: "desired",
+      generation,
+      link,
+      arp,
+      ndp,
+      desired: { self, mac, members, addresses, liveness, conflictPolicy },
+      removed: changed?.filter((ip) => !watched.has(ip)),
+      adopt: inheritedOverrides(state, addresses),
+    }),
+  )
 }
 
 /** Returns the overrides that a new watch inherits, including announced addresses that this node no longer leads. */

@@ -1,5 +1,6 @@
 import type { AnswerOverrides } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { MonitoredNodesReport, Layer2Report } from "./messages.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
@@ -20,13 +21,14 @@ export function listAnsweringMacs(answering: Layer2State["answering"]): readonly
 /** Returns the part of the report on which elections depend. */
 export const summarizeLinks = (
   state: Layer2State,
-): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down"> => ({
-  interfaces: state.present,
-  ...(state.masters.size > 0 && { masters: state.masters }),
-  macs: state.macs,
-  ...(state.down.length > 0 && { down: downLinksOf(state) }),
-  subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
-})
+): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>
+  omitUndefined({
+    interfaces: state.present,
+    masters: state.masters.size > 0 ? state.masters : undefined,
+    macs: state.macs,
+    down: state.down.length > 0 ? downLinksOf(state) : undefined,
+    subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
+  })
 
 function downLinksOf({ down, answering }: Layer2State): NonNullable<Layer2Report["down"]> {
   const up = new Set(collectSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix))
@@ -68,14 +70,14 @@ export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"):
     ...(livenessConfig === undefined
       ? {}
       : {
-          liveness: {
+          liveness: omitUndefined({
             counts: livenessTotals,
             heartbeats: heartbeatsOf(watchReports),
             taken: all("taken"),
             yielded: all("yielded"),
-            ...(handingOver.length === 0 ? {} : { handingOver }),
-            ...(Object.keys(silentLeaders).length === 0 ? {} : { silentLeaders }),
-          },
+            handingOver: handingOver.length === 0 ? undefined : handingOver,
+            silentLeaders: Object.keys(silentLeaders).length === 0 ? undefined : silentLeaders,
+          }),
         }),
   }
 }

@@ -1,4 +1,5 @@
 import { NameIndex, takeAll } from "../../common/collections.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
 import { respondToArp } from "../../protocols/arp/respond.ts"
 import type { ResponderTable } from "../../protocols/ethernet/answers.ts"
@@ -99,10 +100,10 @@ export class Responder {
   start(): void {
     const { label, frames } = this.#protocol
     const { environment, log, receive } = this.#setup
-    const opened = environment.packets.open(
-      { interfaceIndex: this.index, frames, ...(receive === undefined ? {} : { receive }) },
-      { frame: (bytes) => this.#onFrame(bytes), error: (error) => this.#onError(error) },
-    )
+    const opened = environment.packets.open(omitUndefined({ interfaceIndex: this.index, frames, receive }), {
+      frame: (bytes) => this.#onFrame(bytes),
+      error: (error) => this.#onError(error),
+    })
     const which = { interface: this.#name }
     if (opened.ok) {
       this.#socket = opened.value

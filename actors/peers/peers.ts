@@ -162,7 +162,7 @@ function sendFullState({ desired }: PeersState, to: ActorRef<PeersUpdate>, conte
 
 function publishThreadDemand({ config, desired, watched }: PeersState, context: Context<Message>): void {
   const hasPeers = (desired.header?.length ?? 0) > 0
-  context.send(config.stateHolder, { kind: "bgp-needed", hasPeers, ...(watched && { bfd: watched.size > 0 }) })
+  context.send(config.stateHolder, omitUndefined({ kind: "bgp-needed", hasPeers, bfd: watched && watched.size > 0 }))
 }
 
 /** Sends the desired sessions to the BFD thread if they changed. */

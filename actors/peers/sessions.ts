@@ -29,7 +29,7 @@ export function selectDesiredPeers(
         omitUndefined({
           name: peer.name,
           session: sessionOf(peer.session, nodeName),
-          ...(drained && { drained }),
+          drained: drained || undefined,
           frr: peer.frr,
         }),
       )

@@ -93,18 +93,19 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 60_000 },
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },
-  start: (config, context) => ({
-    ...(context.environment.routing === undefined ? {} : { kernel: { ref: spawnKernel(context) } }),
-    retry: config.retry ?? defaultConnectBackoff,
-    drainMs: config.drainMs ?? defaultDrainMs,
-    peers: new Map(),
-    table: new PeerTable(),
-    listeners: new Map(),
-    advertisers: new Map(),
-    paths: {},
-    subscribers: [],
-    lastReportMs: Number.NEGATIVE_INFINITY,
-  }),
+  start: (config, context) =>
+    omitUndefined({
+      kernel: context.environment.routing === undefined ? undefined : { ref: spawnKernel(context) },
+      retry: config.retry ?? defaultConnectBackoff,
+      drainMs: config.drainMs ?? defaultDrainMs,
+      peers: new Map(),
+      table: new PeerTable(),
+      listeners: new Map(),
+      advertisers: new Map(),
+      paths: {},
+      subscribers: [],
+      lastReportMs: Number.NEGATIVE_INFINITY,
+    }),
   receive(state, message, context) {
     switch (message.kind) {
       case "peers":

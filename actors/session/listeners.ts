@@ -39,13 +39,15 @@ function desiredListeners(
     const at: DesiredListener["at"] = omitUndefined({ address: wildcard, port: listenPort, device: vrf })
     const known = byId.get(id) ?? { id, at, admissions: [] }
     byId.set(id, known)
-    known.admissions.push({
-      name,
-      address,
-      key: omitUndefined({ md5Password: password, authentication }),
-      ...(ttlSecurityHops === undefined ? {} : { minimumTtl: computeMinimumTtl(ttlSecurityHops) }),
-      ref,
-    })
+    known.admissions.push(
+      omitUndefined({
+        name,
+        address,
+        key: omitUndefined({ md5Password: password, authentication }),
+        minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtl(ttlSecurityHops),
+        ref,
+      }),
+    )
   }
   return byId
 }

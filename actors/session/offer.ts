@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SessionOffer } from "../../protocols/bgp/session.ts"
 import { type Family, getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { SessionSettings } from "./messages.ts"
@@ -16,11 +17,11 @@ export const listSessionFamilies = (settings: SessionSettings): readonly Family[
 export function selectCapabilities(settings: SessionSettings): SessionOffer {
   const families = listSessionFamilies(settings)
   const { gracefulRestart } = settings
-  return {
+  return omitUndefined({
     families,
     routeRefresh: true,
     extendedMessage: true,
     extendedNextHop: families.includes("ipv4") && transportOf(settings) === "ipv6",
-    ...(gracefulRestart === undefined ? {} : { gracefulRestart: { seconds: gracefulRestart.seconds } }),
-  }
+    gracefulRestart: gracefulRestart && { seconds: gracefulRestart.seconds },
+  })
 }

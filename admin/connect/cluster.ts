@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from "node:fs"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   getApiSocketPath,
   isLabName,
@@ -87,7 +88,7 @@ export async function withCluster<T>(options: ClusterOptions, use: (cluster: Clu
   const { kubeconfig, context } = await selectCluster(options)
   // Imported lazily, since commands that read only files do not need it.
   const { loadCluster } = await import("../../kubernetes/client/load.ts")
-  const cluster = await loadCluster({ ...(kubeconfig !== undefined && { kubeconfig }), ...(context && { context }) })
+  const cluster = await loadCluster(omitUndefined({ kubeconfig, context: context || undefined }))
   if (!cluster.ok) throw new UserError(cluster.error)
   try {
     return await use(cluster.value)

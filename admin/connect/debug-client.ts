@@ -7,6 +7,7 @@ import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
 import type { FetchedHistory } from "../../actors/history/merge.ts"
 import type { History } from "../../actors/history/messages.ts"
 import type { RoutesReport } from "../../actors/session/messages.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
 import type { SystemCounters, ActorTreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -176,14 +177,17 @@ async function sendRequest(
         { createConnection: () => stream, host: "localhost" }
   try {
     const headers = { connection: "close", ...(token && { authorization: `Bearer ${token}` }) }
-    return await readResponse(name, {
-      ...location,
-      method,
-      path,
-      headers,
-      timeout: timeoutMs,
-      ...(signal && { signal }),
-    })
+    return await readResponse(
+      name,
+      omitUndefined({
+        ...location,
+        method,
+        path,
+        headers,
+        timeout: timeoutMs,
+        signal,
+      }),
+    )
   } finally {
     stream?.destroy()
   }

@@ -145,7 +145,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         allocation: allocated(service),
         announced: announcement,
         pool,
-        ...(known.length > 0 && { sessions: known }),
+        sessions: known.length > 0 ? known : undefined,
         disruptions: historyKeys.flatMap((one) => disruptions.get(one) ?? []).filter(({ agoMs }) => agoMs < ageMs),
         network: { kind: "skipped", reasons: "only the state was read" },
         client,
@@ -209,13 +209,13 @@ function sessionsOf(
     if (reported === undefined) return []
     const state = reported.state === "Established" ? "established" : "idle"
     return [
-      {
+      omitUndefined({
         node,
         peer,
         address: reported.address,
         state,
-        ...(reported.lastError !== "" && { lastError: reported.lastError }),
-      },
+        lastError: reported.lastError || undefined,
+      }),
     ]
   })
 }

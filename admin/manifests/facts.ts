@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type {
   ConfigurationFacts,
   Endpoint,
@@ -62,12 +63,12 @@ export function buildClusterFacts(objects: ObjectSet, installNamespace: string, 
     services,
     endpoints: new Map([...endpoints].map(([key, all]) => [key, { key, endpoints: all }])),
     nodes,
-    configuration: {
+    configuration: omitUndefined({
       ...configuration,
-      ...(withSecrets && { passwordSecrets: secrets }),
+      passwordSecrets: withSecrets ? secrets : undefined,
       nodes: [...nodes.values()],
       namespaces,
-    },
+    }),
     speakers: speakers.size === 0 ? "off" : speakers,
     ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), installNamespace),
     unreadable,

@@ -189,14 +189,14 @@ function view(
 ): ClusterView {
   const { nodes, loadBalancerClass, live } = speakerContext
   const speakers = live?.speakers ?? speakerContext.speakers
-  return {
+  return omitUndefined({
     nodeName,
     snapshot,
     nodes,
     speakers: elect ? speakers : "unknown",
-    ...(loadBalancerClass !== "" && { loadBalancerClass }),
+    loadBalancerClass: loadBalancerClass || undefined,
     ignoreExcludeLoadBalancer,
-  }
+  })
 }
 
 /** Returns the names of the BGPPeers that select the node. */

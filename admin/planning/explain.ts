@@ -186,10 +186,10 @@ function explainAllocation(
     reasons: verdict.reasons.map(describeAllocationReason),
     rule,
     pools: explainPools(service, pools, allocation.preview({ ...service, ingress: [] }).reasons),
-    ...(changed &&
-      ingress.join() !== service.ingress.map(({ ip }) => ip).join() && {
-        due: [`it should have ${ingress.join(", ") || "no address"}, but the controller has not updated it yet`],
-      }),
+    due:
+      changed && ingress.join() !== service.ingress.map(({ ip }) => ip).join()
+        ? [`it should have ${ingress.join(", ") || "no address"}, but the controller has not updated it yet`]
+        : undefined,
   })
 }
 

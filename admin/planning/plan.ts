@@ -159,7 +159,7 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
     const existing = objects.get(key)
     const schemaErrors = [...checkObject(manifest).errors, ...checkNamespace(manifest, installNamespace)]
     for (const { path, text } of schemaErrors)
-      errors.push({ object: formatObjectId(id), ...(path !== "" && { field: path }), text })
+      errors.push(omitUndefined({ object: formatObjectId(id), field: path || undefined, text }))
     const next = completed(applyManifest(existing, manifest), families, existing)
     const same = existing !== undefined && isSameObject(completed(existing, families), next)
     const change = schemaErrors.length > 0 ? "refused" : same ? "none" : existing === undefined ? "create" : "change"

@@ -216,7 +216,7 @@ function encode(managers: Managers): ManagedFieldsEntry[] {
         time: manager.time,
         fieldsType: "FieldsV1",
         fieldsV1: manager.fields.toJson(),
-        ...(manager.subresource === "" ? {} : { subresource: manager.subresource }),
+        subresource: manager.subresource || undefined,
       }),
     )
 }

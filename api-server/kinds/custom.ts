@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServedDefinitionVersion, ResourceDefinition, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { metadataSchema } from "../schema/shape.ts"
@@ -34,7 +35,7 @@ function customKind(
     apiVersion: toApiVersion,
   })
   const warning = version.deprecationWarning ?? `${apiVersion} ${names.kind} is deprecated`
-  return {
+  return omitUndefined({
     group,
     version: version.name,
     kind: names.kind,
@@ -54,7 +55,7 @@ function customKind(
     printerColumns: version.additionalPrinterColumns ?? [
       { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
     ],
-    ...(version.deprecated === true ? { deprecationWarning: warning } : {}),
+    deprecationWarning: version.deprecated === true ? warning : undefined,
     rules: {
       generation: true,
       versionedUpdate: true,
@@ -67,7 +68,7 @@ function customKind(
             decode: (object) => converted(object, version.name, apiVersion),
           }),
     },
-  }
+  })
 }
 
 /**

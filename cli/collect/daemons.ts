@@ -1,4 +1,5 @@
 import http from "node:http"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { readTail } from "../../admin/connect/log-text.ts"
 
@@ -148,13 +149,13 @@ function request(options: http.RequestOptions): Promise<DebugResult> {
   return new Promise((resolve) => {
     const failed = (error: Error) => resolve({ failure: error.message })
     const pending = http.get(
-      {
+      omitUndefined({
         // An HTTP agent would open its own connection instead of using the forwarded one.
-        ...(options.createConnection === undefined && { agent: false }),
+        agent: options.createConnection === undefined ? false : undefined,
         ...options,
         headers: { connection: "close" },
         signal: AbortSignal.timeout(timeoutMs),
-      },
+      }),
       (response) => {
         readTail(response, bodyLimitBytes).then(
           ({ text, leftOutBytes }) =>

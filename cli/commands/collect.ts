@@ -282,7 +282,7 @@ async function addLocal(collecting: CollectContext): Promise<void> {
 }
 
 async function clusterOf(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
-  const cluster = await loadCluster(omitUndefined({ kubeconfig, ...(context && { context }) }))
+  const cluster = await loadCluster(omitUndefined({ kubeconfig, context: context || undefined }))
   // Without a cluster, only --socket and --local give something to collect.
   if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
   return cluster

@@ -74,7 +74,7 @@ async function explainOne(
     problem,
     ...explanation,
     notes: [...warnings, ...explanation.notes],
-    ...(live.length > 0 && { live }),
+    live: live.length > 0 ? live : undefined,
   })
 }
 

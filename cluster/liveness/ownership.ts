@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   type HeartbeatAddressState,
   type Heartbeat,
@@ -191,7 +192,7 @@ export class AddressOwnership {
     const entry = this.#entries.get(ip)
     if (entry?.state !== "handing-over" || entry.successor !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    entry.successor = { ...(to !== undefined && { to }), mac, afterMs: nowMs - entry.sinceMs }
+    entry.successor = omitUndefined({ to, mac, afterMs: nowMs - entry.sinceMs })
     entry.endMs = Math.min(entry.endMs, nowMs + (entry.returnsTo === undefined ? overlapMs : 0))
     this.dueMs = Math.min(this.dueMs, entry.endMs)
   }

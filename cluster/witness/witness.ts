@@ -171,7 +171,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
     const competitor = operation.kind === "release" ? undefined : findConflictingClaim(answer)
     if (competitor === undefined) continue
     const { node, macs, epoch } = competitor
-    conflicts.push({ ip, node, macs, epoch, ...(own !== undefined && { ownEpoch: own.epoch }) })
+    conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
   }
   if (state.up === false)
     context.log.info("the witness is reachable again", { op: "witness", witness: config.store.displayUrl })

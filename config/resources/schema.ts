@@ -1,3 +1,5 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
+
 /**
  * Schemas of custom resources, in the form that a CustomResourceDefinition holds: structural OpenAPI v3. One declaration
  * gives the definition, the check (`check.ts`) and the TypeScript type (`TypeOf`).
@@ -100,9 +102,10 @@ export const objectField = <Of extends SchemaFields, Needed extends keyof Of & s
   details: SchemaDetails,
   properties: Of,
   required: readonly Needed[] = [],
-): TypedSchema<ValueOf<Of, Needed>> & { readonly properties: Of } => ({
-  type: "object",
-  ...(required.length > 0 && { required }),
-  ...options(details),
-  properties,
-})
+): TypedSchema<ValueOf<Of, Needed>> & { readonly properties: Of } =>
+  omitUndefined({
+    type: "object",
+    required: required.length > 0 ? required : undefined,
+    ...options(details),
+    properties,
+  })

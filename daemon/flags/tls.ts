@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { quoteGoString } from "../../config/go-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
@@ -68,11 +69,13 @@ export function parseTlsSettings(
   const version = Object.hasOwn(versions, minVersion) ? versions[minVersion] : undefined
   if (version === undefined) return err(`parsing tls-min-version: unknown tls version ${quoteGoString(minVersion)}`)
   if (ciphers.value !== "" && version === "TLSv1.3") return err("cipher suites cannot be configured with TLS 1.3")
-  return ok({
-    minVersion: version,
-    ...(ciphers.value !== "" && { ciphers: ciphers.value }),
-    ...(ecdhCurve.value !== "" && { ecdhCurve: ecdhCurve.value }),
-  })
+  return ok(
+    omitUndefined({
+      minVersion: version,
+      ciphers: ciphers.value || undefined,
+      ecdhCurve: ecdhCurve.value || undefined,
+    }),
+  )
 }
 
 function cipherList(text: string): Result<string, string> {

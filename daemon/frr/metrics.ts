@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseFrrSessionState } from "../../config/frr-host.ts"
 import { isObject, type JsonObject, asArray, asNumber, parseJson, asString } from "../../kubernetes/client/json.ts"
 import type { Result } from "../../common/result.ts"
@@ -32,15 +33,15 @@ export async function exportFrrMetrics(to: MetricsExporter, query: FrrQuery, log
     to,
     parseFrrNeighbors(neighbours).map(({ at, vrf, port = defaultPort, session }) => {
       const { state, prefixesSent = 0, messages } = session
-      return {
+      return omitUndefined({
         address: at,
         port,
         state,
         prefixesSent,
         updatesSent: messages?.sent.updates ?? 0,
-        ...(messages && { messages }),
+        messages,
         transport: vrf === undefined ? {} : { vrf },
-      }
+      })
     }),
   )
   exportBfdMetrics(to, parseBfdPeers(paths, counters))

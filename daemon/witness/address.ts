@@ -32,7 +32,7 @@ export function parseWitness(
   const url = new URL(text)
   const secret = password ?? decoded(url.password)
   const login = omitUndefined({
-    ...(url.username !== "" && { username: decoded(url.username) ?? "" }),
+    username: url.username !== "" ? (decoded(url.username) ?? "") : undefined,
     password: secret,
   })
   if (url.protocol === "unix:") {
@@ -45,15 +45,17 @@ export function parseWitness(
     return err(`witness must be ${example}`)
   const host = url.hostname.replace(/^\[(.*)\]$/, "$1")
   const port = url.port === "" ? 6379 : Number(url.port)
-  return ok({
-    displayUrl: `${url.protocol}//${url.hostname}:${port}${db === "" ? "" : `/${db}`}`,
-    prefix,
-    host,
-    port,
-    ...(db !== "" && { db: Number(db) }),
-    ...(url.protocol === "rediss:" && { tls: omitUndefined({ servername: host, ca }) }),
-    ...login,
-  })
+  return ok(
+    omitUndefined({
+      displayUrl: `${url.protocol}//${url.hostname}:${port}${db === "" ? "" : `/${db}`}`,
+      prefix,
+      host,
+      port,
+      db: db !== "" ? Number(db) : undefined,
+      tls: url.protocol === "rediss:" ? omitUndefined({ servername: host, ca }) : undefined,
+      ...login,
+    }),
+  )
 }
 
 function decoded(text: string): string | undefined {

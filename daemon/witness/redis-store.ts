@@ -6,6 +6,7 @@ import type {
   WitnessRequest,
   WitnessStore,
 } from "../../cluster/witness/messages.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { claimLuaScript } from "./script.ts"
 import type { WitnessAddress } from "./address.ts"
 
@@ -90,7 +91,7 @@ function readAnswers(reply: unknown, expected: number): readonly WitnessResponse
   return reply.map((one: unknown) => {
     const [own, others] = Array.isArray(one) ? (one as unknown[]) : []
     if (!Array.isArray(own) || !Array.isArray(others)) throw new Error("unexpected reply from Redis")
-    return { ...(own.length > 0 && { own: readClaim(own) }), others: others.map(readClaim) }
+    return omitUndefined({ own: own.length > 0 ? readClaim(own) : undefined, others: others.map(readClaim) })
   })
 }
 

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import { addressAssignedConditionType, needsConditionWrite } from "./condition.ts"
 import type { AllocationOutcome } from "./outcome.ts"
@@ -37,12 +38,12 @@ export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<Pending
   const annotations = Object.entries({ ...facts.annotations, ...desired.annotations })
   const conditions = Object.entries({ ...present, ...desired.conditions })
   const kept = conditions.flatMap(([k, v]) => (v === undefined ? [] : [[k, v] as const]))
-  return {
+  return omitUndefined({
     ...others,
-    ...(kept.length > 0 && { conditions: Object.fromEntries(kept) }),
+    conditions: kept.length > 0 ? Object.fromEntries(kept) : undefined,
     ingress: desired.ingress.map((ip) => ({ ip })),
     annotations: Object.fromEntries(annotations.flatMap(([k, v]) => (v === undefined ? [] : [[k, v]]))),
-  }
+  })
 }
 
 /** Returns true if the resource version of `facts` is known to precede the write. */

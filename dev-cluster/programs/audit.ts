@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { systemNamespace } from "../../lab/objects.ts"
 import type { ApiCall } from "../roles.ts"
@@ -34,14 +35,14 @@ export function readAuditedCalls(directory: string): readonly ApiCall[] {
     // A server-side apply that creates the object needs both rights.
     const isCreated = verb === "patch" && getObjectAt(event, "responseStatus")["code"] === 201
     for (const each of isCreated ? [verb, "create"] : [verb]) {
-      const call: ApiCall = {
+      const call: ApiCall = omitUndefined({
         account: asString(getObjectAt(event, "user")["username"]).slice(accountPrefix.length),
         verb: each,
         group: asString(target["apiGroup"]),
         resource: `${asString(target["resource"])}${subresource && `/${subresource}`}`,
-        ...(asString(target["namespace"]) !== "" && { namespace: asString(target["namespace"]) }),
-        ...(asString(target["name"]) !== "" && { name: asString(target["name"]) }),
-      }
+        namespace: asString(target["namespace"]) || undefined,
+        name: asString(target["name"]) || undefined,
+      })
       calls.set(JSON.stringify(call), call)
     }
   }

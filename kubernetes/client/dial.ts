@@ -1,6 +1,7 @@
 import { isIP } from "node:net"
 import { setImmediate } from "node:timers/promises"
 import tls, { type TLSSocket } from "node:tls"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClientTls } from "./exchange.ts"
 import { sleep, type ClientClock } from "./time.ts"
 
@@ -26,14 +27,16 @@ export async function dialTls(
   const { promise, resolve, reject } = Promise.withResolvers<TLSSocket>()
 
   function attempt(): void {
-    const socket = tls.connect({
-      host,
-      port: Number(server.port || 443),
-      ALPNProtocols: ["h2", "http/1.1"],
-      // SNI does not allow IP addresses (RFC 6066 §3).
-      ...(isIP(host) === 0 && { servername: host }),
-      ...options,
-    })
+    const socket = tls.connect(
+      omitUndefined({
+        host,
+        port: Number(server.port || 443),
+        ALPNProtocols: ["h2", "http/1.1"],
+        // SNI does not allow IP addresses (RFC 6066 §3).
+        servername: isIP(host) === 0 ? host : undefined,
+        ...options,
+      }),
+    )
     pending.add(socket)
     socket.once("secureConnect", () => resolve(socket))
     socket.on("error", (error) => {

@@ -136,11 +136,11 @@ export function createFrrK8sHost({
     if (refusal === undefined && problem !== undefined && conflicts?.of !== problem) return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
     const named = others.length === 0 ? "" : `; it conflicts with FRRConfiguration ${others.join(", ")}`
-    const status: FrrStatus = {
+    const status: FrrStatus = omitUndefined({
       sessions: new Map(watching?.sessions.values.values().map(({ id, session }) => [id, session])),
       announced: node?.announced ?? new Set(),
-      ...(problem !== undefined && { problem: `${problem}${named}` }),
-    }
+      problem: problem !== undefined ? `${problem}${named}` : undefined,
+    })
     if (isDeepStrictEqual(status, lastPublished)) return
     lastPublished = status
     for (const listener of listeners) listener(status)

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   type FrrBfdProfile,
   formatCommunityName,
@@ -56,20 +57,23 @@ interface NeighbourSpec {
 export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName: string): FrrConfigurationSpec {
   const routers = sortRouters(configuration).map((router): RouterSpec => {
     const prefixes = listRouterPrefixes(router)
-    return {
+    return omitUndefined({
       asn: router.asn,
-      ...(router.id !== undefined && { id: router.id }),
-      ...(router.vrf !== undefined && { vrf: router.vrf }),
-      ...(prefixes.length > 0 && { prefixes }),
+      id: router.id,
+      vrf: router.vrf,
+      prefixes: prefixes.length > 0 ? prefixes : undefined,
       neighbors: sortByKey(router.neighbours, keyWithin(router)).map(neighbourSpec),
-    }
+    })
   })
   const profiles = sortByKey(configuration.bfdProfiles, ({ name }) => name).map(
     (profile): FrrBfdProfile => ({ echoMode: false, passiveMode: false, ...profile }),
   )
   return {
     nodeSelector: { matchLabels: { "kubernetes.io/hostname": nodeName } },
-    bgp: { ...(routers.length > 0 && { routers }), ...(profiles.length > 0 && { bfdProfiles: profiles }) },
+    bgp: omitUndefined({
+      routers: routers.length > 0 ? routers : undefined,
+      bfdProfiles: profiles.length > 0 ? profiles : undefined,
+    }),
   }
 }
 
@@ -102,15 +106,17 @@ function toAdvertise(routes: readonly NeighbourRoutes[]): NonNullable<NeighbourS
   const communities = groupPrefixesBy(routes, (one) => one.communities.map(formatCommunityName))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)
   const withCommunity = sortByKey(communities, ([community]) => community)
-  return {
+  return omitUndefined({
     allowed: { prefixes: sortUnique(routes.flatMap(({ prefixes }) => prefixes)) },
-    ...(withLocalPref.length > 0 && {
-      withLocalPref: withLocalPref.map(([localPref, prefixes]) => ({ localPref, prefixes: sortUnique(prefixes) })),
-    }),
-    ...(withCommunity.length > 0 && {
-      withCommunity: withCommunity.map(([community, prefixes]) => ({ community, prefixes: sortUnique(prefixes) })),
-    }),
-  }
+    withLocalPref:
+      withLocalPref.length > 0
+        ? withLocalPref.map(([localPref, prefixes]) => ({ localPref, prefixes: sortUnique(prefixes) }))
+        : undefined,
+    withCommunity:
+      withCommunity.length > 0
+        ? withCommunity.map(([community, prefixes]) => ({ community, prefixes: sortUnique(prefixes) }))
+        : undefined,
+  })
 }
 
 /** Formats a duration as `metav1.Duration` does, such as `1m30s`. */

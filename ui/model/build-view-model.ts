@@ -279,18 +279,18 @@ function serviceModel(
   const connected = bgp.filter(({ node, peers }) => peers.some((router) => !down.has(sessionName({ node, router }))))
   const problem =
     addresses.length === 0 ? pendingReason : announcementProblem(layer2, bgp.length, connected.length, context)
-  return {
+  return omitUndefined({
     key,
     addresses,
-    ...(pool !== undefined && { pool }),
+    pool,
     ports,
-    ...(createdMs !== undefined && { createdMs }),
+    createdMs,
     layer2,
-    ...(takeoverReason !== undefined && { takeoverReason }),
+    takeoverReason,
     bgp: connected.map(({ node }) => node).sort(),
-    ...(connected.length > 0 && { routers: [...new Set(connected.flatMap(({ peers }) => peers))].sort() }),
-    ...(problem !== undefined && { problem }),
-  }
+    routers: connected.length > 0 ? [...new Set(connected.flatMap(({ peers }) => peers))].sort() : undefined,
+    problem,
+  })
 }
 
 /** Returns the reason why an address is not announced, or undefined if it is announced or its state is unknown. */

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Check, summarizeChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize } from "../../diagnosis/words.ts"
 import type { Health, HealthItem, NodeModel, ViewModel } from "./view-model.ts"
@@ -97,11 +98,11 @@ function* serviceChecks({ services }: HealthInput): Iterable<LinkedCheck> {
   const broken = services.filter(({ problem }) => problem !== undefined)
   for (const [problem, all] of Map.groupBy(broken, (service) => service.problem)) {
     const keys = all.map(({ key }) => key)
-    yield {
+    yield omitUndefined({
       result: "failed",
       message: `${formatList(keys, 1)}: ${problem}`,
       view: "services",
-      ...(keys.length === 1 && { service: keys.join() }),
-    }
+      service: keys.length === 1 ? keys.join() : undefined,
+    })
   }
 }

@@ -1,4 +1,5 @@
 import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 
 const betweenStatusesMs = 1_000
 
@@ -25,7 +26,7 @@ export class TakeoverTracker {
   record(entries: readonly SourcedHistoryEntry[]): void {
     for (const entry of entries)
       if (entry.type === "taken-over")
-        this.#set(entry.ips, { node: entry.by, ...(entry.reasons && { reasons: entry.reasons }) })
+        this.#set(entry.ips, omitUndefined({ node: entry.by, reasons: entry.reasons || undefined }))
       else if ((entry.type === "handed-back" || entry.type === "handed-over") && entry.to !== undefined)
         this.#set(entry.ips, { node: entry.to })
   }

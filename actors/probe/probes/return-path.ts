@@ -89,7 +89,7 @@ function sourcesOf(
         prefix: prefix.text,
         accepted: accepted.value,
         returnInterface,
-        ...(route?.gateway === undefined ? {} : { gateway: route.gateway }),
+        gateway: route?.gateway,
       }),
     ]
   })

@@ -50,7 +50,7 @@ async function probeSession(session: SessionReport, context: ProbeContext): Prom
     lastError,
     lastNotification,
     path: route,
-    ...(state === "established" ? {} : { attempts: await attempts(path, port, context) }),
+    attempts: state === "established" ? undefined : await attempts(path, port, context),
   })
 }
 
