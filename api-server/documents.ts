@@ -9,7 +9,7 @@ import { PageNotFoundError } from "./routes.ts"
 
 /**
  * Serves health, version, discovery and OpenAPI paths. Returns true if it handled the request.
- * @throws {PageNotFound} for an unknown discovery or OpenAPI path.
+ * @throws {PageNotFoundError} for an unknown discovery or OpenAPI path.
  */
 export function serveNonResourcePath(
   registry: KindRegistry,

@@ -16,7 +16,7 @@ export class PageNotFoundError extends Error {}
 
 /**
  * Resolves an `/api/…` or `/apis/…` path.
- * @throws {PageNotFound} for an unknown path.
+ * @throws {PageNotFoundError} for an unknown path.
  * @throws {ApiError} for an unknown or unsupported resource of a known group.
  */
 export function resolveResourcePath(registry: KindRegistry, path: readonly string[]): ResourcePath {

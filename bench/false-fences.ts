@@ -20,7 +20,7 @@ import { systemNamespace } from "../lab/objects.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { withParentDeathSignal } from "../dev-cluster/process.ts"
-import { type PollingClient, startPollingClient } from "../dev-cluster/steady-client.ts"
+import { type PollingClient, startPollingClient } from "../dev-cluster/polling-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import {
   type SeededChoices,

@@ -5,7 +5,7 @@ export function setOrDelete<Key, Value>(map: Map<Key, Value>, key: Key, value: V
 }
 
 /** Empties a set and returns its former elements. */
-export function takeAll<Value>(set: Set<Value>): readonly Value[] {
+export function takeSetValues<Value>(set: Set<Value>): readonly Value[] {
   const values = [...set]
   set.clear()
   return values

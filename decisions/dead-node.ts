@@ -2,14 +2,14 @@ import type { NodeSilence } from "../cluster/node-watch/watch.ts"
 import type { Verdict } from "./verdict.ts"
 
 /** The input of `decideNodeState`. */
-export interface NodeEvidence {
+export interface DeadNodeEvidence {
   readonly node: string
   /** Current reports, by the node of the reporting speaker. */
   readonly reports: ReadonlyMap<string, NodeSilence>
   /** Speakers whose report of this node arrived late, and that have not confirmed it with a newer one yet. */
   readonly late: ReadonlySet<string>
   /** All nodes of the cluster. */
-  readonly nodes: ReadonlyMap<string, KnownNode>
+  readonly nodes: ReadonlyMap<string, DeadNodeCandidate>
   /** The nodes that currently count as dead, which may include this one. */
   readonly dead: ReadonlySet<string>
   /** The result of this controller's own probe. It guards against stale reports after a network partition. */
@@ -22,7 +22,7 @@ export interface NodeEvidence {
 }
 
 /** The state of a Node in Kubernetes. */
-export interface KnownNode {
+export interface DeadNodeCandidate {
   /** Kubernetes has marked the node as not ready or unreachable. */
   readonly notReady: boolean
   readonly cordoned: boolean
@@ -36,7 +36,7 @@ export interface DeadNodeLimits {
   readonly atOnce: number
 }
 
-export type NodeReason =
+export type DeadNodeReason =
   | { readonly rule: "silent"; readonly to: readonly string[]; readonly forMs: number }
   | { readonly rule: "answers"; readonly to: string }
   | { readonly rule: "answers-controller" }
@@ -53,7 +53,7 @@ export type NodeReason =
   | { readonly rule: "too-many-dead"; readonly dead: readonly string[]; readonly max: number }
 
 /** Whether a node is dead, with the reasons. The last reason is the deciding one. */
-export type NodeVerdict = Verdict<"dead" | "not-dead", NodeReason>
+export type DeadNodeVerdict = Verdict<"dead" | "not-dead", DeadNodeReason>
 
 /** Time for delayed reports to arrive after an outage of the API server. */
 const settledMs = 10_000
@@ -62,9 +62,9 @@ const settledMs = 10_000
  * Decides whether a node is dead. A false positive removes healthy Pods, whereas Kubernetes detects a dead node anyway
  * after about 40 s. So any contradicting evidence wins.
  */
-export function decideNodeState(evidence: NodeEvidence): NodeVerdict {
+export function decideNodeState(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
-  const notDead = (...reasons: readonly NodeReason[]): NodeVerdict => ({ decision: "not-dead", reasons })
+  const notDead = (...reasons: readonly DeadNodeReason[]): DeadNodeVerdict => ({ decision: "not-dead", reasons })
   const known = nodes.get(node)
   if (known === undefined || known.notReady) return notDead({ rule: "node-not-ready" })
   if (evidence.leaseRenewed) return notDead({ rule: "lease-renewed" })
@@ -79,7 +79,7 @@ export function decideNodeState(evidence: NodeEvidence): NodeVerdict {
     return forMs === undefined ? [] : [{ to, forMs }]
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
-  const silent: NodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
+  const silent: DeadNodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
   // A node stays dead until there is a sign of life, even while the reporting speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return notDead({ rule: "no-reports" })
@@ -99,7 +99,7 @@ export function decideNodeState(evidence: NodeEvidence): NodeVerdict {
 }
 
 /** Formats a reason for logs, Events and `troupe explain node`. */
-export function formatNodeReason(reason: NodeReason): string {
+export function describeDeadNodeReason(reason: DeadNodeReason): string {
   switch (reason.rule) {
     case "silent":
       return `it has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`

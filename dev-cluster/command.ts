@@ -10,7 +10,7 @@ import { parseKeys } from "../ui/terminal/terminal.ts"
 import { getProgramPath } from "./programs/build.ts"
 import { type DevCluster, startCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
-import { findMissingRequirements } from "./needs.ts"
+import { findMissingRequirements } from "./requirements.ts"
 import { stackedPackages } from "./stacked.ts"
 import { addClusterService, buildDemoDeployment, configureCluster, installTroupe, speakerDaemonSet } from "./troupe.ts"
 

@@ -4,7 +4,7 @@ import { type StepRunner, createStepRunner } from "../lab/demo.ts"
 import { curl } from "../lab/client.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
-import { type PollingClient, startPollingClient } from "./steady-client.ts"
+import { type PollingClient, startPollingClient } from "./polling-client.ts"
 import { addClusterService, restartSpeakers } from "./troupe.ts"
 
 /**

@@ -3,7 +3,7 @@ import { quoteText } from "../common/plain-text.ts"
 import type { DiagnosisFinding, ServiceCheck } from "./diagnosis.ts"
 import type { Disruption, DiagnosisInput } from "./input.ts"
 import { failedCheck } from "./checks.ts"
-import { listServiceAddresses, formatList, pluralize } from "./words.ts"
+import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 
 /** How far back disruptions count. */
 export const flappingWindowMs = 5 * 60_000

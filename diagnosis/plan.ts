@@ -1,7 +1,7 @@
 import type { DiagnosisInput } from "./input.ts"
 import type { ProbeName } from "./observations.ts"
 import { listCandidates } from "./steps/unannounced/reasons.ts"
-import { deduplicate } from "./words.ts"
+import { deduplicate } from "./text.ts"
 
 /** The probes that a complete diagnosis of one Service needs. The command runs them, and the checks expect their results. */
 export interface ProbePlan {

@@ -1,7 +1,7 @@
 import { ceaseSubcode, errorCode, notificationNames, openSubcode } from "../protocols/bgp/iana.ts"
 import type { DiagnosisCause } from "./diagnosis.ts"
-import type { FailureSummary } from "./first-line.ts"
-import { describeSilentAddresses } from "./words.ts"
+import type { FailureSummary } from "./summary-line.ts"
+import { describeSilentAddresses } from "./text.ts"
 
 /** The cause of a failed BGP session. `reasons` is a clause such as "because the hold timer expired", or empty if unknown. */
 export interface SessionCause<Known extends DiagnosisCause = DiagnosisCause> {

@@ -2,7 +2,7 @@ import { findAnnotationWarnings } from "./annotations.ts"
 import { listDisruptionWarnings } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { explainNoBgp } from "./steps/unannounced/bgp.ts"
-import { listServiceAddresses, formatList, pluralize, conjugate } from "./words.ts"
+import { listServiceAddresses, formatList, pluralize, conjugate } from "./text.ts"
 
 /** Lists the problems that do not break the Service at this moment. */
 export const collectWarnings = (input: DiagnosisInput): readonly string[] => [

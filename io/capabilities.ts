@@ -13,8 +13,8 @@ export function usePermittedCapabilities(): SyscallResult<void> {
   header.writeUInt32LE(version, 0)
   // Two structs, each with the effective, permitted and inheritable sets.
   const sets = Buffer.alloc(24)
-  const got = getCapabilities(header, sets)
-  if (got < 0) return toSyscallFailure("reading the capabilities of this thread", got)
+  const status = getCapabilities(header, sets)
+  if (status < 0) return toSyscallFailure("reading the capabilities of this thread", status)
   for (const set of [0, 12]) sets.writeUInt32LE(sets.readUInt32LE(set + 4), set)
   const result = setCapabilities(header, sets)
   return result < 0 ? toSyscallFailure("making the permitted capabilities effective", result) : syscallSuccess

@@ -1,4 +1,4 @@
-import { setOrDelete, takeAll } from "../common/collections.ts"
+import { setOrDelete, takeSetValues } from "../common/collections.ts"
 import type { DescriptorTable } from "./descriptors.ts"
 import {
   errno,
@@ -137,7 +137,7 @@ export class InterfaceCache {
   }
 
   list(): SyscallResult<readonly NetworkInterface[]> {
-    const stale = takeAll(this.#stale)
+    const stale = takeSetValues(this.#stale)
     if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index)))
       return { ok: true, value: [...this.#links.values()] }
     const all = listInterfaces(this.#descriptors)

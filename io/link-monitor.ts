@@ -2,7 +2,7 @@ import { errno, addressFamily, messageFlag, netlinkGroup, netlinkRoute, netlinkT
 import { bindNetlink } from "./interfaces.ts"
 import { readDeletedLinkIndex, readLinkIndex, splitNetlinkMessages } from "./netlink.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { Cancel, PollLoop } from "./raw-loop.ts"
+import type { Cancel, PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { receive } from "./system-calls.ts"
 

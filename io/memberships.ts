@@ -1,6 +1,6 @@
 import { errno, addressFamily, ipv6Option, socketLevel, packetMembership, packetOption, socketType } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { PollLoop } from "./raw-loop.ts"
+import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { setsockopt } from "./system-calls.ts"
 

@@ -3,7 +3,7 @@ import { InterfaceCache, listInterfaces, type NetworkInterface } from "./interfa
 import { monitorLinks } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
 import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSocket } from "./packet-socket.ts"
-import type { Cancel, PollLoop } from "./raw-loop.ts"
+import type { Cancel, PollLoop } from "./poll-loop.ts"
 
 /** Opens packet sockets. `Environment.packets` has the same shape, and documents the methods. */
 export interface PacketPort {

@@ -12,7 +12,7 @@ import {
 import { MulticastMemberships, encodeMembershipRequest } from "./memberships.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult, type SystemError, toSystemError } from "./outcome.ts"
 import { buildFilterProgram, type FrameKind } from "./packet-filters.ts"
-import type { PollLoop } from "./raw-loop.ts"
+import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferAddress, bind, receive, setsockopt, transmit } from "./system-calls.ts"
 

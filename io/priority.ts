@@ -1,7 +1,7 @@
 import v8 from "node:v8"
 import { realTimeLimit, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { Cancel, PollLoop } from "./raw-loop.ts"
+import type { Cancel, PollLoop } from "./poll-loop.ts"
 import { setLimit, setScheduler } from "./system-calls.ts"
 
 /** The thread loses real-time priority if it uses more than this share of a core in one second. */

@@ -10,15 +10,15 @@ import {
   socketType,
 } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult, type SystemError, toSystemError } from "./outcome.ts"
-import type { PollLoop } from "./raw-loop.ts"
+import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferAddress, bind, receiveMessage, setsockopt, transmitTo } from "./system-calls.ts"
 
-export interface Endpoint {
+export interface UdpEndpoint {
   readonly address: string
   readonly port: number
 }
-export interface DatagramBinding extends Endpoint {
+export interface DatagramBinding extends UdpEndpoint {
   readonly ttl: number
   readonly interface?: string
   readonly shared?: true
@@ -30,7 +30,7 @@ export interface DatagramMetadata {
 }
 export interface DatagramHandlers {
   /** The bytes are valid during the call only. */
-  datagram(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata): void
+  datagram(bytes: Uint8Array, from: UdpEndpoint, arrival: DatagramMetadata): void
   error(error: SystemError): void
 }
 /** Opens UDP sockets. `Environment.datagrams` has the same shape, and documents the methods. */
@@ -65,7 +65,7 @@ export class UdpSocket {
   readonly #incoming: ReceiveBuffer
   readonly #out = new Uint8Array(maxDatagramBytes)
   /** Caches the sockaddr of the last destination. */
-  #target: { readonly to: Endpoint; readonly address: Uint8Array } | undefined
+  #target: { readonly to: UdpEndpoint; readonly address: Uint8Array } | undefined
   #open = true
 
   /** Do not call this directly. Use `createDatagramPort`. */
@@ -78,7 +78,7 @@ export class UdpSocket {
     this.#unwatch = loop.add(fd, () => this.#read())
   }
 
-  send(bytes: Uint8Array, to: Endpoint, scopeId = 0): SyscallResult<void> {
+  send(bytes: Uint8Array, to: UdpEndpoint, scopeId = 0): SyscallResult<void> {
     if (!this.#open) return toSyscallFailure("sending a datagram", errno.badDescriptor)
     if (bytes.length > maxDatagramBytes) return toSyscallFailure("sending a datagram", errno.messageSize)
     const address = this.#addressOf(to)
@@ -97,7 +97,7 @@ export class UdpSocket {
     this.#loop.descriptors.close(this.#fd)
   }
 
-  #addressOf(to: Endpoint): Uint8Array | undefined {
+  #addressOf(to: UdpEndpoint): Uint8Array | undefined {
     const before = this.#target
     if (before?.to.address === to.address && before.to.port === to.port) return before.address
     const address = socketAddress(to)
@@ -175,13 +175,13 @@ function bindToDevice(fd: number, name: string | undefined): Failure | undefined
   return result < 0 ? toSyscallFailure(`binding to interface ${name}`, result) : undefined
 }
 
-function bindTo(fd: number, { address, port }: Endpoint, bytes: Uint8Array): Failure | undefined {
+function bindTo(fd: number, { address, port }: UdpEndpoint, bytes: Uint8Array): Failure | undefined {
   const result = bind(fd, bytes, bytes.length)
   return result < 0 ? toSyscallFailure(`binding to ${address} port ${port}`, result) : undefined
 }
 
 /** Encodes a sockaddr_in or sockaddr_in6. A link-local address needs no scope if the socket is bound to its interface. */
-function socketAddress({ address, port }: Endpoint): Uint8Array | undefined {
+function socketAddress({ address, port }: UdpEndpoint): Uint8Array | undefined {
   const ip = parseAddressBytes(address)
   if (ip === undefined || !Number.isInteger(port) || port < 0 || port > 0xffff) return undefined
   const bytes = Buffer.alloc(ip.length === 4 ? 16 : 28)
@@ -227,7 +227,7 @@ class ReceiveBuffer {
     return this.#memory.subarray(dataAt, dataAt + length)
   }
 
-  from(): Endpoint {
+  from(): UdpEndpoint {
     return { address: this.#addressAt(this.#version === 4 ? 4 : 8), port: this.#memory.readUInt16BE(2) }
   }
 

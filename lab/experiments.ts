@@ -4,7 +4,7 @@ import type { Experiment } from "../ui/model/view-model.ts"
 import { waitForArpReply } from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { systemNamespace } from "./objects.ts"
-import { onSegment, getServiceIps } from "./observe.ts"
+import { isOnLabSegment, getServiceIps } from "./observe.ts"
 
 /** Time limit for a fail-over. */
 const failoverTimeoutMs = 15_000
@@ -41,7 +41,7 @@ export function createFaultInjector(lab: Lab): Experiments {
     return services
       .filter(({ metadata }) => held.includes(metadata.name))
       .flatMap(getServiceIps)
-      .find(onSegment)
+      .find(isOnLabSegment)
   }
 
   return {

@@ -19,15 +19,15 @@ const places = (lab: LabLayout, node: string) => ({
 
 /** Prepares FRR's files on a node, and returns zebra, bgpd and the reloader. */
 export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Host): Promise<readonly Program[]> {
-  const { own, shared } = places(lab, name)
-  for (const directory of [own, shared]) fs.mkdirSync(directory, { recursive: true })
-  for (const file of ["zebra.conf", "bgpd.conf", "frr.conf"]) fs.writeFileSync(`${own}/${file}`, "")
-  fs.writeFileSync(`${own}/vtysh.conf`, "service integrated-vtysh-config\n")
-  await runProgram("chown", ["-R", "frr:frrvty", own])
+  const { own: frrDirectory, shared: sharedDirectory } = places(lab, name)
+  for (const directory of [frrDirectory, sharedDirectory]) fs.mkdirSync(directory, { recursive: true })
+  for (const file of ["zebra.conf", "bgpd.conf", "frr.conf"]) fs.writeFileSync(`${frrDirectory}/${file}`, "")
+  fs.writeFileSync(`${frrDirectory}/vtysh.conf`, "service integrated-vtysh-config\n")
+  await runProgram("chown", ["-R", "frr:frrvty", frrDirectory])
   // The user frr must be able to traverse the directory.
   fs.chmodSync(lab.directory, 0o711)
-  const files = (daemon: string) => ["-f", `${own}/${daemon}.conf`, "-i", `${own}/${daemon}.pid`]
-  const sockets = ["--vty_socket", own, "-z", `${own}/zserv`, "-A", "127.0.0.1", "-P", "0"]
+  const files = (daemon: string) => ["-f", `${frrDirectory}/${daemon}.conf`, "-i", `${frrDirectory}/${daemon}.pid`]
+  const sockets = ["--vty_socket", frrDirectory, "-z", `${frrDirectory}/zserv`, "-A", "127.0.0.1", "-P", "0"]
   const daemon = (daemon: "zebra" | "bgpd", ...more: readonly string[]): Program => ({
     name: `${name}-${daemon}`,
     namespace,
@@ -38,24 +38,31 @@ export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Hos
     daemon("zebra"),
     // bgpd does not listen, as in MetalLB's Pods.
     daemon("bgpd", "-p", "0"),
-    { name: `${name}-reloader`, ...defineFrrReloader(shared, own) },
+    { name: `${name}-reloader`, ...defineFrrReloader(sharedDirectory, frrDirectory) },
   ]
 }
 
-/** Returns the reloader, which applies configurations from `shared` to the FRR in `own`. */
-export const defineFrrReloader = (shared: string, own: string): Pick<Program, "command" | "args"> => ({
+/** Returns the reloader, which applies configurations from `sharedDirectory` to the FRR in `frrDirectory`. */
+export const defineFrrReloader = (
+  sharedDirectory: string,
+  frrDirectory: string,
+): Pick<Program, "command" | "args"> => ({
   command: "env",
-  args: [`SHARED_VOLUME=${shared}`, reloader, ...["--vty_socket", "--confdir", "--rundir"].flatMap((at) => [at, own])],
+  args: [
+    `SHARED_VOLUME=${sharedDirectory}`,
+    reloader,
+    ...["--vty_socket", "--confdir", "--rundir"].flatMap((at) => [at, frrDirectory]),
+  ],
 })
 
 /** Adds the environment variables of FRR mode to a speaker. */
 export function withFrrMode(lab: LabLayout, speaker: Program): Program {
-  const { own, shared } = places(lab, speaker.name)
+  const { own: frrDirectory, shared: sharedDirectory } = places(lab, speaker.name)
   const variables = [
     "METALLB_BGP_TYPE=frr",
-    `FRR_CONFIG_FILE=${shared}/frr.conf`,
-    `FRR_RELOADER_PID_FILE=${shared}/reloader.pid`,
-    `FRR_VTY_DIRECTORY=${own}`,
+    `FRR_CONFIG_FILE=${sharedDirectory}/frr.conf`,
+    `FRR_RELOADER_PID_FILE=${sharedDirectory}/reloader.pid`,
+    `FRR_VTY_DIRECTORY=${frrDirectory}`,
   ]
   return { ...speaker, command: "env", args: [...variables, speaker.command, ...speaker.args] }
 }

@@ -43,7 +43,7 @@ export async function readLabState(lab: Lab): Promise<LabState> {
 async function observeService(lab: Lab, service: LabObject, ip: string | undefined): Promise<ObservedService> {
   const { name, namespace, annotations } = service.metadata
   const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
-  const mac = onSegment(ip) ? await lab.network.client.learnedMac(ip) : undefined
+  const mac = isOnLabSegment(ip) ? await lab.network.client.learnedMac(ip) : undefined
   return {
     name: namespace === "default" ? name : `${namespace}/${name}`,
     ip,
@@ -55,7 +55,7 @@ async function observeService(lab: Lab, service: LabObject, ip: string | undefin
 }
 
 /** Returns true for an address in the subnets of the lab's segment. */
-export const onSegment = (ip: string | undefined): ip is string =>
+export const isOnLabSegment = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 
 /** Returns the ingress addresses in a Service's status. */

@@ -36,7 +36,7 @@ export interface Clock {
 export interface Timers {
   /**
    * Calls `run` after the delay. `run` may return `"settled"` if it started no asynchronous work. A packet thread
-   * (`io/raw-loop.ts`) then skips an iteration of Node's event loop.
+   * (`io/poll-loop.ts`) then skips an iteration of Node's event loop.
    */
   after(delayMs: number, run: () => unknown): Cancel
 }

@@ -16,7 +16,7 @@ import {
   exemptFromProbe,
 } from "./reconcile.ts"
 import { RetentionPersister } from "./retention-sync.ts"
-import { findAddressesInServices } from "../../decisions/allocation/known-uses.ts"
+import { findAddressesInServices } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
 type Message = AllocatorMessage | AllocatorInternalMessage

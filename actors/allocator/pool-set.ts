@@ -7,7 +7,7 @@ import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
 import { poolActor } from "./pool.ts"
 import { startResync } from "./reconcile.ts"
-import { findAddressesInConfiguration } from "../../decisions/allocation/known-uses.ts"
+import { findAddressesInConfiguration } from "../../decisions/allocation/addresses-in-use.ts"
 import { hasProbeAnnotation } from "../../config/pools.ts"
 
 /**

@@ -51,7 +51,7 @@ import {
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { withWitnessYields, logWitnessYields } from "./witness.ts"
-import { selectStableEndpoints } from "./young-endpoints.ts"
+import { selectStableEndpoints } from "./stabilizing-endpoints.ts"
 
 /**
  *     API actor ── facts ──►┌───────────┐── evaluate ──►┌─────────┐ one per Service,
@@ -112,7 +112,7 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
 const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
   (Object.keys(a) as (keyof Parts)[]).every((part) => a[part] === b[part])
 
-/** Stores the endpoints of a Service. New ones wait only if all speakers make them wait; see `young-endpoints.ts`. */
+/** Stores the endpoints of a Service. New ones wait only if all speakers make them wait; see `stabilizing-endpoints.ts`. */
 function onEndpoints(
   state: AnnouncerState,
   key: ServiceKey,

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { Snapshot } from "../../config/snapshot.ts"
-import { takeAll } from "../../common/collections.ts"
+import { takeSetValues } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -168,7 +168,7 @@ export function evaluateQueuedServices(state: AnnouncerState, context: Context<A
   renewSharing(state)
   renewSpread(state)
   let requestCount = 0
-  for (const key of takeAll(pending.due)) if (evaluate(state, key, context)) requestCount++
+  for (const key of takeSetValues(pending.due)) if (evaluate(state, key, context)) requestCount++
   return requestCount > 0
 }
 
@@ -178,7 +178,7 @@ function renewSharing(state: AnnouncerState): void {
   if (view === undefined) return
   const addressesOf = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
   const servicesOn = (ip: Ip) => facts.byAddress.get(ip).filter((key) => addressesOf(key).includes(ip))
-  for (const ip of takeAll(pending.sharing)) {
+  for (const ip of takeSetValues(pending.sharing)) {
     const group = [...findSharingServices([ip], servicesOn, addressesOf)].flatMap((key) => {
       const record = facts.records.get(key)
       return record?.service === undefined

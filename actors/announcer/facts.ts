@@ -9,7 +9,7 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasLoadBalancerClass } from "../../decisions/announcement/service.ts"
 import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { DecisionInput, DecisionRequest, AnnouncementOutcome } from "./service.ts"
-import type { StabilizingEndpoints } from "./young-endpoints.ts"
+import type { StabilizingEndpoints } from "./stabilizing-endpoints.ts"
 
 /** The newest facts from the API server, and the newest decision for each Service. */
 export interface AnnouncerFacts {

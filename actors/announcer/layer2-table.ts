@@ -88,7 +88,7 @@ export interface Layer2TableFacts {
  * Returns the table entry of an address, or undefined if this node has no role for it. A shared address stays until its last
  * Service is removed, and is announced on the interfaces of all its Services.
  */
-export function buildTableEntry(
+export function buildLayer2TableEntry(
   ip: Ip,
   before: Layer2Address | undefined,
   { config, facts, yieldedToWitness, taken, handingOver }: Layer2TableFacts,
@@ -131,7 +131,7 @@ export function buildTableEntry(
 }
 
 /** Returns the settings of the layer 2 thread that belong to no address. */
-export function buildTableHeader(
+export function buildLayer2TableHeader(
   config: AnnouncerConfig,
   byName: KnownMembers["byName"],
   { snapshot }: ClusterView,

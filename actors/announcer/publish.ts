@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
-import { takeAll } from "../../common/collections.ts"
+import { takeSetValues } from "../../common/collections.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2Table } from "../layer2/messages.ts"
 import type { PrefixRoutes } from "../session/messages.ts"
 import { allowsHandOver, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { recordHandOverStart, planShutdown } from "./drain.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import { buildTableEntry, buildTableHeader, listTakenOverAddresses } from "./layer2-table.ts"
+import { buildLayer2TableEntry, buildLayer2TableHeader, listTakenOverAddresses } from "./layer2-table.ts"
 import { restartMembership } from "./members.ts"
 import type { PendingDecisions } from "./pending.ts"
 import { listReportedServices, collectNetworkState } from "./report.ts"
@@ -73,13 +73,13 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
     taken: listTakenOverAddresses(layer2),
     handingOver: drain.handingOver,
   }
-  for (const ip of takeAll(pending.addresses)) {
+  for (const ip of takeSetValues(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = buildTableEntry(ip, before, from)
+    const after = buildLayer2TableEntry(ip, before, from)
     recordHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
-  sendTable(config, table.commit(buildTableHeader(config, members.byName, view)), context)
+  sendTable(config, table.commit(buildLayer2TableHeader(config, members.byName, view)), context)
 }
 
 function sendTable(
@@ -96,7 +96,7 @@ function publishRoutes(state: AnnouncerState, view: ClusterView, context: Contex
   const { config, configuration, facts, routes, pending } = state
   // When the speaker stops, the BGP thread shuts its sessions down with the routes that it has.
   if (view.leaving === true) return
-  for (const prefix of takeAll(pending.prefixes)) routes.set(prefix, routesFor(prefix, facts))
+  for (const prefix of takeSetValues(pending.prefixes)) routes.set(prefix, routesFor(prefix, facts))
   const ineligibleReason = findIneligibleReason(view, view.nodeName)
   const update = routes.commit({
     peers: view.snapshot.peers,
@@ -172,7 +172,8 @@ export function publishToWitness(state: AnnouncerState, context: Context<Announc
 export function reportServices(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
-  for (const [key, service] of listReportedServices(takeAll(pending.reports), facts, view)) services.set(key, service)
+  for (const [key, service] of listReportedServices(takeSetValues(pending.reports), facts, view))
+    services.set(key, service)
   const update = services.commit({ hasLayer2Table: layer2.table.isPublished })
   if (update !== undefined) context.send(config.reports, { kind: "services", update })
 }

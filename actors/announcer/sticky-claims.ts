@@ -59,12 +59,12 @@ export function advanceStickyClaims(
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
   let dueMs = Number.POSITIVE_INFINITY
-  for (const [ip, { isDefaultLeader, isTakenOver: taken }] of held) {
+  for (const [ip, { isDefaultLeader, isTakenOver }] of held) {
     const since = before.sinceMs.get(ip) ?? nowMs
     sinceMs.set(ip, since)
     const address = hashAddress(ip)
     const epoch = claimed.get(address)
-    if (epoch === undefined && !taken && nowMs < since + claimAfterMs) {
+    if (epoch === undefined && !isTakenOver && nowMs < since + claimAfterMs) {
       dueMs = Math.min(dueMs, since + claimAfterMs)
       continue
     }
@@ -146,9 +146,9 @@ function findHeldAddresses(
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
     // Only a new take-over renews the claim. Otherwise both sides of a partitioned segment would raise their epochs forever.
-    const taken = isJustTaken(ip)
+    const isTakenOver = isJustTaken(ip)
     const leads = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
-    if (taken || leads) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver: taken })
+    if (isTakenOver || leads) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
   }
   return held
 }

@@ -334,9 +334,9 @@ function publish(state: BfdState, context: Self): BfdState {
 
 function reportOf({ sessions, receiver, refused }: BfdState): BfdReport {
   const reports: BfdSessionReport[] = []
-  for (const { report, isClosing: closing, desired } of sessions.values()) {
+  for (const { report, isClosing, desired } of sessions.values()) {
     const socketError = report.state === "down" ? receiver.error(getControlSocketSpec(desired)) : undefined
-    if (!closing) reports.push(socketError === undefined ? report : { ...report, diagnostic: socketError })
+    if (!isClosing) reports.push(socketError === undefined ? report : { ...report, diagnostic: socketError })
   }
   return { kind: "bfd-report", sessions: reports, dropped: { ...receiver.dropped }, refused }
 }

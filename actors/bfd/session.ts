@@ -342,13 +342,13 @@ function reportChanges(before: BfdSessionActorState, after: BfdSessionActorState
   return { ...after, isReportScheduled: true }
 }
 
-function sendReport(state: BfdSessionActorState, urgent: boolean, context: Self): void {
+function sendReport(state: BfdSessionActorState, isUrgent: boolean, context: Self): void {
   const { desired, config } = state
   if (desired === undefined) return
   context.send(config.parent, {
     kind: "session",
     key: config.key,
     report: buildBfdSessionReport({ ...state, desired }),
-    isUrgent: urgent,
+    isUrgent,
   })
 }

@@ -7,11 +7,11 @@ import { probeKernel } from "../node-watch/tcp-probe.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "./messages.ts"
 import {
   decideNodeState,
-  type KnownNode,
-  type NodeEvidence,
+  type DeadNodeCandidate,
+  type DeadNodeEvidence,
   type DeadNodeLimits,
-  type NodeVerdict,
-  formatNodeReason,
+  type DeadNodeVerdict,
+  describeDeadNodeReason,
 } from "../../decisions/dead-node.ts"
 
 export interface DeadNodesConfig {
@@ -46,9 +46,9 @@ interface DeadNodesState {
   /** The initial list of reports has arrived. */
   listed: boolean
   /** Verdicts of the nodes that count as dead. */
-  readonly dead: Map<string, NodeVerdict>
+  readonly dead: Map<string, DeadNodeVerdict>
   /** Verdicts of silent nodes that do not count as dead. */
-  suspected: ReadonlyMap<string, NodeVerdict>
+  suspected: ReadonlyMap<string, DeadNodeVerdict>
   /** By suspected node, the last logged rule that keeps it from counting as dead. */
   readonly loggedRules: Map<string, string>
   /** Dead nodes whose NodeDead Event was recorded. */
@@ -63,7 +63,7 @@ interface DeadNodesState {
   /** When a speaker last reported a recovery. A partition may have healed then, so older probe results are discarded. */
   lastRecoveryMs: number
   /** By suspected node, the time and result of this controller's last probe. */
-  readonly probes: Map<string, { readonly atMs: number; readonly answers: NodeEvidence["answersController"] }>
+  readonly probes: Map<string, { readonly atMs: number; readonly answers: DeadNodeEvidence["answersController"] }>
   connectedSinceMs: number | undefined
   deaths: number
   returns: number
@@ -204,7 +204,7 @@ function evaluate(state: DeadNodesState, nowMs: number, context: Context<Message
   const suspects = new Set([...dead.keys(), ...silent])
   for (const known of [leases, probes, state.loggedRules])
     for (const node of known.keys()) if (!suspects.has(node)) known.delete(node)
-  const suspected = new Map<string, NodeVerdict>()
+  const suspected = new Map<string, DeadNodeVerdict>()
   for (const node of suspects) {
     const verdict = verdictOn(state, node, nowMs)
     const mayBeDead = dead.has(node) || verdict.reasons.at(-1)?.rule === "probe-pending"
@@ -224,7 +224,7 @@ function evaluate(state: DeadNodesState, nowMs: number, context: Context<Message
 function logSuspicion(
   { loggedRules }: DeadNodesState,
   node: string,
-  verdict: NodeVerdict,
+  verdict: DeadNodeVerdict,
   context: Context<Message>,
 ): void {
   const rule = verdict.reasons.at(-1)?.rule
@@ -264,7 +264,7 @@ function storeProbeResult({ probes }: DeadNodesState, node: string, answers: "ye
 const freshReports = ({ reports }: DeadNodesState, nowMs: number): readonly (readonly [string, StoredReport])[] =>
   [...reports].filter(([, { atMs }]) => nowMs - atMs < freshMs)
 
-function verdictOn(state: DeadNodesState, node: string, nowMs: number): NodeVerdict {
+function verdictOn(state: DeadNodesState, node: string, nowMs: number): DeadNodeVerdict {
   const { nodes, dead, leases, connectedSinceMs = nowMs, config } = state
   const fresh = freshReports(state, nowMs)
   return decideNodeState({
@@ -280,7 +280,7 @@ function verdictOn(state: DeadNodesState, node: string, nowMs: number): NodeVerd
   })
 }
 
-const knownNode = (node: NodeFacts): KnownNode => ({ notReady: isNotReady(node), cordoned: isCordoned(node) })
+const knownNode = (node: NodeFacts): DeadNodeCandidate => ({ notReady: isNotReady(node), cordoned: isCordoned(node) })
 
 /** Reads the kubelet's Lease. It is renewed only every ten seconds, so it can prove life but not death. */
 function readLease({ leases, config }: DeadNodesState, node: string, nowMs: number, context: Context<Message>): void {
@@ -290,7 +290,7 @@ function readLease({ leases, config }: DeadNodesState, node: string, nowMs: numb
   void config.api.kubeletRenewed(node).then((renewed) => context.send(context.self, { kind: "lease", node, renewed }))
 }
 
-function markDead(state: DeadNodesState, node: string, verdict: NodeVerdict, context: Context<Message>): void {
+function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict, context: Context<Message>): void {
   const { dead, fenced, config } = state
   dead.set(node, verdict)
   state.deaths++
@@ -301,7 +301,7 @@ function markDead(state: DeadNodesState, node: string, verdict: NodeVerdict, con
   config.api.desiredPodReadiness(node, "not-ready")
 }
 
-const textOf = ({ reasons }: NodeVerdict): string => reasons.map(formatNodeReason).join("; ")
+const textOf = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeDeadNodeReason).join("; ")
 
 /** Records one Event for each dead node. A new leader does so too, because its predecessor may have died first. */
 function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
@@ -316,7 +316,7 @@ function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
   }
 }
 
-function markAlive(state: DeadNodesState, node: string, verdict: NodeVerdict, context: Context<Message>): void {
+function markAlive(state: DeadNodesState, node: string, verdict: DeadNodeVerdict, context: Context<Message>): void {
   const { dead, nodesWithEvent, fenced, config } = state
   dead.delete(node)
   const hasEvent = nodesWithEvent.delete(node)
@@ -343,7 +343,7 @@ function statusOf(state: DeadNodesState, requested: string | undefined, nowMs: n
   ])
   const statuses = [...names].map((node) => {
     const { decision, reasons } = verdictOn(state, node, nowMs)
-    return { node, dead: decision === "dead", reasons: reasons.map(formatNodeReason) }
+    return { node, dead: decision === "dead", reasons: reasons.map(describeDeadNodeReason) }
   })
   return { kind: "dead-nodes", fences: config.fence, nodes: statuses, deaths, returns }
 }

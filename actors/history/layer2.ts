@@ -1,4 +1,4 @@
-import { describeCause } from "../../cluster/liveness/judge.ts"
+import { describeCause } from "../../cluster/liveness/silence.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { HistoryEntry } from "./entry.ts"

@@ -1,4 +1,4 @@
-import { takeAll } from "../../common/collections.ts"
+import { takeSetValues } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { addRequesters, type Requester, type RequestersByAddress, maxRequesters } from "./requesters.ts"
@@ -139,7 +139,7 @@ export class FrameTotals {
   /** Returns all totals, or those that changed since the last call with "changes". A few totals are always returned in full. */
   report(scope: "all" | "changes"): Pick<Layer2Report, FrameCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
-    const changed = scope === "changes" ? takeAll(this.#changed) : []
+    const changed = scope === "changes" ? takeSetValues(this.#changed) : []
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
     const listed = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
       Object.fromEntries(isPartial ? changed.map((ip) => [ip, counts.get(ip) ?? 0] as const) : counts)

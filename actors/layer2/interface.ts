@@ -20,7 +20,7 @@ import type { Layer2Address, LivenessConfig } from "./messages.ts"
 import { LinkActivity } from "./link-activity.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
 import { type NeighborProtocol, Responder } from "./responder.ts"
-import { toRankedAddress } from "./watch-of.ts"
+import { toRankedAddress } from "./ranked-address.ts"
 import { livenessActor, type LivenessMessage, type LivenessActorReport, type LivenessOutput } from "./watch.ts"
 import { noOverrides } from "./overrides.ts"
 
@@ -206,7 +206,7 @@ function desired(before: InterfaceState, message: InterfaceDesiredState, context
     : next
 }
 
-/** The settings by which `watchedOn` selects addresses, as a comparable value. */
+/** The settings by which `toRankedAddress` selects addresses, as a comparable value. */
 const selectionOf = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 

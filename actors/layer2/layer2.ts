@@ -17,7 +17,7 @@ import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
 import {
   summarizeLinks,
   listAnsweringMacs,
-  macTextOf,
+  formatLinkMac,
   mapInterfaceMasters,
   mergeMonitoredNodes,
   buildLayer2Report,
@@ -32,7 +32,7 @@ import { sumLivenessCounts } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
-  /** Interfaces whose name matches this regular expression are ignored; see `compilePattern`. */
+  /** Interfaces whose name matches this regular expression are ignored; see `compileInterfacePattern`. */
   readonly excludeInterfaces?: string
   /** Interfaces whose name matches this receive frames for all MACs: for cards or drivers that lose ARP broadcasts. */
   readonly promiscuousInterfaces?: string
@@ -302,7 +302,8 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
   }
   state.ownMacs.clear()
   // A bond in the mode balance-alb puts the MACs of its ports into ARP replies.
-  for (const { link, use } of classified) if (use.arp || use.ndp || link.hasMaster) state.ownMacs.add(macTextOf(link))
+  for (const { link, use } of classified)
+    if (use.arp || use.ndp || link.hasMaster) state.ownMacs.add(formatLinkMac(link))
   for (const [name, now] of answering) {
     if (mode === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }

@@ -4,7 +4,7 @@ import type { HeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
-import { subnetsOfLink } from "./subnets.ts"
+import { getLinkSubnets } from "./subnets.ts"
 
 /** ARP requests and Neighbor Solicitations that this thread sends per second, on all interfaces together. */
 const maxRequestsPerSecond = 3
@@ -36,7 +36,7 @@ export class SharedLayer2Resources {
   /** Replaces the list of interfaces that answer. */
   setLinks(links: readonly NetworkInterface[]): void {
     this.#subnets = links.flatMap((link) =>
-      subnetsOfLink(link)
+      getLinkSubnets(link)
         .flatMap(({ prefix }) => parsePrefix(prefix) ?? [])
         .map((prefix) => ({ name: link.name, prefix })),
     )

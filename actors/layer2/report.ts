@@ -5,17 +5,17 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { MonitoredNodesReport, Layer2Report } from "./messages.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Layer2State } from "./state.ts"
-import { collectSubnets, subnetsOfLink } from "./subnets.ts"
+import { collectSubnets, getLinkSubnets } from "./subnets.ts"
 import type { InterfaceNodesReport } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. Cached, because each scan needs it. */
-export const macTextOf = memoize(({ mac }: NetworkInterface) => formatMac(mac))
+export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
 /** Returns the MACs of interfaces with a subnet first, then by age: the node meta has room for only 16. */
 export function listAnsweringMacs(answering: Layer2State["answering"]): readonly string[] {
   const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
-  const addressed = links.filter((link) => subnetsOfLink(link).length > 0)
-  return [...new Set([...addressed, ...links].map(macTextOf))]
+  const addressed = links.filter((link) => getLinkSubnets(link).length > 0)
+  return [...new Set([...addressed, ...links].map(formatLinkMac))]
 }
 
 /** Returns the part of the report on which elections depend. */

@@ -1,4 +1,4 @@
-import { NameIndex, takeAll } from "../../common/collections.ts"
+import { NameIndex, takeSetValues } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
 import { respondToArp } from "../../protocols/arp/respond.ts"
@@ -136,7 +136,7 @@ export class Responder {
 
   /** Tries again to join the groups that the kernel refused. */
   retryGroups(): void {
-    for (const group of takeAll(this.#failedGroups)) this.#join(group)
+    for (const group of takeSetValues(this.#failedGroups)) this.#join(group)
   }
 
   #join(group: Ip): void {

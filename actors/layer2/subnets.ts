@@ -8,11 +8,11 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
  * Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128).
  */
 export function collectSubnets(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): NodeMetaSubnets {
-  return { list: [...links].flatMap(subnetsOfLink), complete: true }
+  return { list: [...links].flatMap(getLinkSubnets), complete: true }
 }
 
 /** Returns the subnets of one interface. */
-export const subnetsOfLink = memoize(({ name, addresses }: Pick<NetworkInterface, "name" | "addresses">) => {
+export const getLinkSubnets = memoize(({ name, addresses }: Pick<NetworkInterface, "name" | "addresses">) => {
   const prefixes = new Set(addresses.flatMap((address) => subnetOf(address)?.text ?? []))
   return [...prefixes].sort().map((prefix) => ({ interface: hashInterfaceName(name), prefix }))
 })

@@ -8,7 +8,7 @@ import {
   type NodeWatchSchedule,
   initialNodeWatch,
   type ProbeRound,
-  withNodes,
+  withWatchedNodes,
 } from "../../cluster/node-watch/watch.ts"
 import type { MonitoredNodes } from "../../cluster/liveness/state.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
@@ -96,7 +96,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
       case "node":
         if (message.node === undefined) state.nodes.delete(message.name)
         else state.nodes.set(message.name, message.node)
-        state.watch = withNodes(
+        state.watch = withWatchedNodes(
           state.watch,
           state.config.nodeName,
           nodesToProbe(state.nodes),

@@ -33,12 +33,14 @@ export async function readArrivedRequests<Message>(
   const { requests, requesters } = response.value
   return omitUndefined({
     receivedRequests: probeNames.includes("receivedRequests") ? toProbeSuccess(requests) : undefined,
-    clients: probeNames.includes("clients") ? toProbeSuccess(filterClients(requesters, members, nodes)) : undefined,
+    clients: probeNames.includes("clients")
+      ? toProbeSuccess(listExternalClients(requesters, members, nodes))
+      : undefined,
   })
 }
 
 /** Returns the requesters that are not nodes of the cluster, the latest first. */
-export function filterClients(
+export function listExternalClients(
   requesters: readonly RecentRequester[],
   members: ServiceDetails["members"],
   nodes: ServiceDetails["nodes"],

@@ -67,7 +67,7 @@ export class NeighborResolver {
   }
 }
 
-export function openResolver(
+export function openNeighborResolver(
   link: ProbeLink,
   family: "ipv4" | "ipv6",
   context: ProbeContext,
@@ -101,7 +101,7 @@ const resolveTimeoutMs = 200
  * @throws {Error} if no request can be sent.
  */
 export async function resolveMac(link: ProbeLink, target: Ip, context: ProbeContext): Promise<string | undefined> {
-  const opened = openResolver(link, getIpFamily(target), context)
+  const opened = openNeighborResolver(link, getIpFamily(target), context)
   if (!opened.ok) throw new Error(opened.error.message)
   const found = () => opened.value.replies.find(({ ip }) => ip === target)?.mac
   try {

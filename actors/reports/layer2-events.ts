@@ -1,4 +1,4 @@
-import { describeCause } from "../../cluster/liveness/judge.ts"
+import { describeCause } from "../../cluster/liveness/silence.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import { describeGossipSplit } from "./split-texts.ts"
 

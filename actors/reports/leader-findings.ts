@@ -6,7 +6,7 @@ import {
   summarizeLostReplies,
   summarizeLostRequests,
   type FailureSummary,
-} from "../../diagnosis/first-line.ts"
+} from "../../diagnosis/summary-line.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 

@@ -1,6 +1,6 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { formatSummaryLine, summarizeLostReplies } from "../../diagnosis/first-line.ts"
+import { formatSummaryLine, summarizeLostReplies } from "../../diagnosis/summary-line.ts"
 import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 
 /** Returns a finding for each Service whose leader does not reply to probes. */

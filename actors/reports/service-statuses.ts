@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { NameIndex, setOrDelete, takeAll } from "../../common/collections.ts"
+import { NameIndex, setOrDelete, takeSetValues } from "../../common/collections.ts"
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
@@ -74,7 +74,7 @@ export class ServiceStatuses {
     const { header, entries } = this.#services
     if (header === undefined) return []
     // The keys stay dirty until both kinds have seen them.
-    const dirty = header.hasLayer2Table ? takeAll(this.#dirty) : [...this.#dirty]
+    const dirty = header.hasLayer2Table ? takeSetValues(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {
       if (!isKnown[kind]) return []

@@ -1,6 +1,6 @@
 import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { formatSummaryLine } from "../../diagnosis/first-line.ts"
+import { formatSummaryLine } from "../../diagnosis/summary-line.ts"
 import { summarizeMissingSession } from "../../diagnosis/session-error.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { PeerList, SessionReport } from "../session/messages.ts"

@@ -114,8 +114,8 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
         return state.shutdown === undefined && peers !== undefined ? setPeers(state, peers, context) : state
       }
       case "paths":
-        for (const [name, { ref, isAlive: alive }] of state.peers)
-          if (alive) sendPathState(message.paths, name, ref, context)
+        for (const [name, { ref, isAlive }] of state.peers)
+          if (isAlive) sendPathState(message.paths, name, ref, context)
         return { ...state, paths: message.paths }
       case "routes": {
         const entry = state.peers.get(message.name)
@@ -199,7 +199,7 @@ function onImports(state: BgpState, name: string, imports: PeerImports | undefin
 /** Sends the imported routes, and the prefixes advertised to their peers, to the kernel routes actor. */
 function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   if (state.kernel === undefined) return state
-  const wanted = [...state.peers.values()].filter(({ isClosing: closing }) => !closing)
+  const wanted = [...state.peers.values()].filter(({ isClosing }) => !isClosing)
   const imports = wanted.flatMap((entry) => (entry.imports === undefined ? [] : [entry.imports]))
   const announced = wanted.flatMap(({ desired: { session, routes } }) => {
     if (session.import === undefined) return []
@@ -351,8 +351,8 @@ function publish(state: BgpState, context: BgpContext): BgpState {
 /** Builds the report. It lists a peer from its first session report until the peer is removed. */
 function reportOf(state: BgpState): BgpReport {
   const sessions: SessionReport[] = []
-  for (const { report, isClosing: closing } of state.peers.values())
-    if (report !== undefined && !closing) sessions.push(report)
+  for (const { report, isClosing } of state.peers.values())
+    if (report !== undefined && !isClosing) sessions.push(report)
   const listeners = [...state.listeners.values()].flatMap(({ report }) => (report === undefined ? [] : [report]))
   return omitUndefined({
     kind: "bgp-report",

@@ -24,7 +24,7 @@ import {
   createCollidingSession,
   type CollidingSession,
   stepCollidingSession,
-} from "./second-session.ts"
+} from "./colliding-session.ts"
 
 /** Passes an event to the primary session, then resolves a connection collision if there is one. */
 export const dispatchEvent = (state: PeerState, event: Event, context: PeerContext): PeerState =>

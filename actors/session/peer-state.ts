@@ -20,7 +20,7 @@ import type {
   SessionReport,
 } from "./messages.ts"
 import type { OpenCapabilities } from "./report.ts"
-import type { CollidingSession, CollidingSessionTimerMessage } from "./second-session.ts"
+import type { CollidingSession, CollidingSessionTimerMessage } from "./colliding-session.ts"
 import type { ConnectBackoff } from "./settings.ts"
 
 export interface PeerConfig {

@@ -28,9 +28,9 @@ import { AllocationSimulator } from "../planning/allocation.ts"
 import { predictAnnouncements, compileActiveConfiguration } from "../planning/announcements.ts"
 import { collectLiveState } from "../planning/live-state.ts"
 import type { History } from "../../actors/history/messages.ts"
-import { listServiceAddresses, deduplicate } from "../../diagnosis/words.ts"
+import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listLostMembers } from "../status/checks.ts"
-import { findGossipCuts, withActualLeader } from "./speaker-views.ts"
+import { findGossipCuts, withObservedLeader } from "./speaker-views.ts"
 import { findDisruptions } from "./disruptions.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
@@ -123,7 +123,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         omitUndefined({ nodes, speakers, loadBalancerClass, live: liveState }),
       )
       const pool = poolFor(service)
-      const announcement = withActualLeader(elected, service, pool, statuses)
+      const announcement = withObservedLeader(elected, service, pool, statuses)
       const known = sessionsOf(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []

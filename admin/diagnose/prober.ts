@@ -4,7 +4,7 @@ import { UserError } from "../../common/user-error.ts"
 import type { DiagnosisInput, NetworkEvidence } from "../../diagnosis/input.ts"
 import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
 import { planProbes } from "../../diagnosis/plan.ts"
-import { listServiceAddresses } from "../../diagnosis/words.ts"
+import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { requestProbe } from "../connect/debug-client.ts"
 

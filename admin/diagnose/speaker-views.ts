@@ -4,7 +4,7 @@ import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { ServiceAnnouncers, DiagnosisInput } from "../../diagnosis/input.ts"
-import { listServiceAddresses } from "../../diagnosis/words.ts"
+import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 const aliveMembersOf = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string" ? [] : gossip.speakers
@@ -23,7 +23,7 @@ export function findGossipCuts(statuses: readonly SpeakerStatus[]): DiagnosisInp
  * Replaces the elected node with the one that answers ARP and NDP now. They differ after a fail-over by heartbeats, and
  * during a gossip partition. If several nodes claim the address, selects the one in the larger partition.
  */
-export function withActualLeader(
+export function withObservedLeader(
   announced: ServiceAnnouncers,
   service: ServiceFacts,
   pool: Pool | undefined,

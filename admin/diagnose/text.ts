@@ -1,6 +1,6 @@
 import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
 import { summarizeChecks } from "../../diagnosis/summary.ts"
-import { formatList, pluralize, toSentence, deduplicate, conjugate } from "../../diagnosis/words.ts"
+import { formatList, pluralize, toSentence, deduplicate, conjugate } from "../../diagnosis/text.ts"
 import { wrapText } from "../status/table.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const

@@ -1,7 +1,7 @@
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import { readPools } from "../../config/pools.ts"
 import { isBuggyAddress } from "../../decisions/allocation/capacity.ts"
-import { findAddressesInConfiguration } from "../../decisions/allocation/known-uses.ts"
+import { findAddressesInConfiguration } from "../../decisions/allocation/addresses-in-use.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import { apiGroup } from "../../common/api-group.ts"

@@ -4,7 +4,7 @@ import { describeServiceReason } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { listBgpReasons, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { deduplicate } from "../../diagnosis/words.ts"
+import { deduplicate } from "../../diagnosis/text.ts"
 
 /** The changes to the layer 2 node and the BGP routes of one Service. `changes` is false if there are none. */
 export interface AnnouncementChange {

@@ -1,6 +1,6 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { Check } from "../../diagnosis/summary.ts"
-import { formatList } from "../../diagnosis/words.ts"
+import { formatList } from "../../diagnosis/text.ts"
 
 /** Checks the speakers' own status reports. Identical problems are merged into one check. A drain is not a failure. */
 export function checkSpeakers(statuses: readonly SpeakerStatus[], silent: Iterable<string> = []): readonly Check[] {

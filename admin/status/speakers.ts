@@ -2,7 +2,7 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { CheckSummary } from "../../diagnosis/summary.ts"
-import { pluralize, toSentence } from "../../diagnosis/words.ts"
+import { pluralize, toSentence } from "../../diagnosis/text.ts"
 import { formatTable } from "./table.ts"
 
 /** Formats the verdict of `troupe status`. `scope` names what was checked. */

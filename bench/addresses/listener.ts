@@ -2,7 +2,7 @@
 // each address since the previous line. Times are CLOCK_MONOTONIC.
 import { createInterface } from "node:readline"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createPollLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/poll-loop.ts"
 import { decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 

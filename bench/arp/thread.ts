@@ -2,7 +2,7 @@
 import { type Layer2Config, type Layer2Message, layer2Actor } from "../../actors/layer2/layer2.ts"
 import type { Layer2State } from "../../actors/layer2/state.ts"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createPollLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/poll-loop.ts"
 import type { Log } from "../../supervision/actor.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"

@@ -6,7 +6,7 @@ import { until } from "../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { withParentDeathSignal, killAndWait } from "../../dev-cluster/process.ts"
-import { type RequestResult, hasReusedPort, startPollingClient } from "../../dev-cluster/steady-client.ts"
+import { type RequestResult, hasReusedPort, startPollingClient } from "../../dev-cluster/polling-client.ts"
 import { waitForSpeakers } from "../../dev-cluster/troupe.ts"
 import { loseExclusively } from "./exclusive.ts"
 

@@ -1,6 +1,6 @@
 // `arp-delay.ts INTERFACE ADDRESS SECONDS`: sends an ARP request every 20 ms, and prints the longest wait for a reply in ms.
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createPollLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/poll-loop.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { parseIp } from "../../protocols/ip.ts"
 

@@ -1,7 +1,7 @@
 import { unlessStopped } from "../../lab/wait.ts"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
-import { findMissingRequirements } from "../../dev-cluster/needs.ts"
+import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
 import { addClusterService, buildDemoDeployment, configureCluster } from "../../dev-cluster/troupe.ts"
 import { exitWithUsageError } from "./arguments.ts"
 

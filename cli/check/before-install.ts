@@ -7,7 +7,7 @@ import {
   asStringMap,
   asString,
 } from "../../kubernetes/client/json.ts"
-import { createFinding, type MigrationFinding } from "../migrate/finding.ts"
+import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { checkEnvironment } from "../migrate/environment.ts"
 
@@ -31,9 +31,9 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
   const of = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
-    yield createFinding("first", `Kubernetes ${major}.${minor}`, `Troupe needs 1.${oldestMinor} or newer`)
+    yield createMigrationFinding("first", `Kubernetes ${major}.${minor}`, `Troupe needs 1.${oldestMinor} or newer`)
   if (forbidden.length > 0)
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       "your rights",
       `You may not ${forbidden.join(", ")}. Install as a cluster administrator.`,
@@ -45,7 +45,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
     )["labels"],
   )[podSecurity]
   if (level !== undefined && level !== "privileged")
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       `Namespace ${installNamespace}`,
       `its Pod Security level is ${level}, and speakers need hostNetwork`,
@@ -57,7 +57,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
     // Some API servers do not report nodeInfo.
     if (operatingSystem === undefined) continue
     if (operatingSystem === "linux" && (architecture === "amd64" || architecture === "arm64")) continue
-    yield createFinding(
+    yield createMigrationFinding(
       "different",
       name,
       `The speaker does not support ${asString(operatingSystem)} on ${asString(architecture)}.`,
@@ -65,7 +65,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
   }
   const installed = detectInstallation(objects)
   if (installed !== undefined)
-    yield createFinding(
+    yield createMigrationFinding(
       "different",
       `a load balancer in ${installed.namespace}`,
       "MetalLB or Troupe is already installed. Check the migration first",
@@ -82,7 +82,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
         ? "Cilium"
         : undefined
   if (cni !== undefined)
-    yield createFinding(
+    yield createMigrationFinding(
       "different",
       cni,
       "if this CNI uses BGP, Troupe cannot peer with the same router from the same address. Layer 2 is not affected",
@@ -104,5 +104,5 @@ function* takenPorts(pods: readonly JsonObject[]): Iterable<MigrationFinding> {
     }
   }
   for (const [port, pod] of ownerByPort)
-    yield createFinding("first", `port ${port}`, `Pod ${pod} uses this host port, which the speaker needs`)
+    yield createMigrationFinding("first", `port ${port}`, `Pod ${pod} uses this host port, which the speaker needs`)
 }

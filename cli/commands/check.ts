@@ -5,7 +5,7 @@ import {
   namespaceCollection,
   nodeCollection,
   clusterWide,
-  customResourceDefinitions,
+  crdCollection,
   daemonSets,
   deployments,
 } from "../../kubernetes/client/collections.ts"
@@ -31,7 +31,7 @@ const wanted: readonly Collection[] = [
   clusterWide("v1", "pods", "Pod"),
   daemonSets,
   deployments,
-  customResourceDefinitions,
+  crdCollection,
   { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
 ]
 

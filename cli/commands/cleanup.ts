@@ -4,7 +4,7 @@ import {
   type Collection,
   nodeCollection,
   serviceCollection,
-  customResourceDefinitions,
+  crdCollection,
   daemonSets,
 } from "../../kubernetes/client/collections.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
@@ -86,9 +86,9 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     ...(await all(nodeCollection)).flatMap(taintsOf),
     ...held.map((lease) => deletion(leases, lease)),
     ...(await all(controllerConfigMaps(namespace))).map((one) => deletion(controllerConfigMaps(namespace), one)),
-    ...(await all(customResourceDefinitions))
+    ...(await all(crdCollection))
       .filter((one) => getObjectAt(one, "spec")["group"] === apiGroup)
-      .map((one) => deletion(customResourceDefinitions, one)),
+      .map((one) => deletion(crdCollection, one)),
   ]
 }
 

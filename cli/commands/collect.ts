@@ -7,7 +7,7 @@ import { stringifyExactJson } from "../../common/exact-json.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { loadCluster } from "../../kubernetes/client/load.ts"
 import { getLabDirectory } from "../../admin/connect/local-labs.ts"
-import { pluralize } from "../../diagnosis/words.ts"
+import { pluralize } from "../../diagnosis/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type SupportArchive, startSupportArchive } from "../collect/archive.ts"
 import {

@@ -1,4 +1,4 @@
-import { pluralize } from "../../diagnosis/words.ts"
+import { pluralize } from "../../diagnosis/text.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import {
   type LocatedObject,

@@ -1,5 +1,5 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import { diagnose } from "../../diagnosis/judge.ts"
+import { diagnose } from "../../diagnosis/diagnose.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"

@@ -4,7 +4,7 @@ import {
   configMapCollection,
   metallbCollection,
   clusterWide,
-  customResourceDefinitions,
+  crdCollection,
   daemonSets,
   deployments,
 } from "../../kubernetes/client/collections.ts"
@@ -43,7 +43,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
     await read([
       daemonSets,
       deployments,
-      customResourceDefinitions,
+      crdCollection,
       { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
     ])
     const namespace = detectInstallation(objects)?.namespace ?? options.troupeNamespace

@@ -4,13 +4,13 @@ import type { BGPPeerSpec } from "../../config/facts.ts"
 import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { type MigrationImpact, createFinding, type MigrationFinding } from "./finding.ts"
+import { type MigrationImpact, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { WorkloadSettings } from "./settings.ts"
 import type { Workload } from "./workloads.ts"
 
-/** The input of `behaviorFindings`. */
-export interface BehaviorInput {
+/** The input of `checkBehavior`. */
+export interface BehaviorCheckInput {
   readonly installed: DetectedInstallation
   readonly objects: readonly JsonObject[]
   readonly facts: ClusterFacts
@@ -30,10 +30,10 @@ interface BehaviorChange {
 }
 
 /** Lists the changes of behavior that affect objects of this cluster, and the Services that lose their announcement. */
-export function* checkBehavior(input: BehaviorInput): Iterable<MigrationFinding> {
+export function* checkBehavior(input: BehaviorCheckInput): Iterable<MigrationFinding> {
   const { installed, speaker } = input
   if (!isOlderThan(installed, "0.17.0") || isOlderThan(installed, "0.13.0"))
-    yield createFinding(
+    yield createMigrationFinding(
       "unknown",
       `MetalLB ${installed.version}`,
       "Changes of behavior are known only for 0.13 to 0.16.",
@@ -47,9 +47,9 @@ export function* checkBehavior(input: BehaviorInput): Iterable<MigrationFinding>
     before,
     ignoredLabel && !ignoresExcludeLabel(settingsAfter),
   ))
-    if (applies && names.length > 0) yield createFinding(impact, `${kind} ${names.join(", ")}`, text)
+    if (applies && names.length > 0) yield createMigrationFinding(impact, `${kind} ${names.join(", ")}`, text)
   for (const service of before.keys())
-    if (!after.has(service)) yield createFinding("lost", `Service ${service}`, "No node would announce it.")
+    if (!after.has(service)) yield createMigrationFinding("lost", `Service ${service}`, "No node would announce it.")
 }
 
 const ignoresExcludeLabel = (settings: WorkloadSettings): boolean =>
@@ -57,7 +57,7 @@ const ignoresExcludeLabel = (settings: WorkloadSettings): boolean =>
 
 /** Returns the Services that at least one node announces with these settings. */
 function announcements(
-  { facts, installed }: BehaviorInput,
+  { facts, installed }: BehaviorCheckInput,
   settings: WorkloadSettings,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, ServiceAnnouncers> {
@@ -74,7 +74,7 @@ function announcements(
 }
 
 function behaviorChanges(
-  input: BehaviorInput,
+  input: BehaviorCheckInput,
   announcedBefore: ReadonlyMap<string, ServiceAnnouncers>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {

@@ -4,7 +4,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type LocatedObject, checkManifests } from "../../admin/manifests/check.ts"
 import { getObjectId, formatObjectId, isMetalLBResource, createObjectSet } from "../../admin/manifests/objects.ts"
 import { planChanges } from "../../admin/planning/plan.ts"
-import { migrationImpacts, createFinding, type MigrationFinding } from "./finding.ts"
+import { migrationImpacts, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, detectInstallation } from "./installed.ts"
 import { buildClusterFacts } from "../../admin/manifests/facts.ts"
 import { checkBehavior } from "./behavior.ts"
@@ -41,10 +41,10 @@ export function checkMigration(
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
   const release = typeof installed?.by === "object" ? findHelmRelease(objects, installed.by.release) : undefined
   const kept = keptFrr(release)
-  // `behaviorFindings` reports AddressPools, which Troupe does not read.
+  // `checkBehavior` reports AddressPools, which Troupe does not read.
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
-    ...unreadable.map((failure) => createFinding("unknown", "Cluster", failure)),
+    ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
     ...checkEnvironment(objects),
     ...(installed === undefined ? [] : ofInstallation(installed, release, objects)),
     ...(kept === undefined ? ofFrr(objects, installed) : []),
@@ -65,13 +65,13 @@ function* ofInstallation(
   const kept = keptFrr(release)
   if (release !== undefined) yield* [...checkDeletions(release, objects), ...checkHelmValues(release)]
   else if (by !== "manifests" && by !== "operator")
-    yield createFinding(
+    yield createMigrationFinding(
       "unknown",
       "Helm values and objects",
       "The release is not stored in this namespace. Render the new chart, and check that no pool is pruned.",
     )
   if (by === "manifests" && namespace !== "metallb-system")
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       `Namespace ${namespace}`,
       "Troupe's manifests use metallb-system. Replace that name in them, or two load balancers would run.",
@@ -88,7 +88,7 @@ function* ofInstallation(
   }
   yield* checkPrometheusRules(objects, release, kept === "frr-k8s")
   if (installed.bgp === "frr" && kept === undefined && release?.subchartPath.length)
-    yield createFinding(
+    yield createMigrationFinding(
       "unknown",
       "value speaker.frr.enabled",
       "Helm does not record whether the parent chart sets this value. If it does, the FRR sidecar stays.",
@@ -97,13 +97,13 @@ function* ofInstallation(
 }
 
 function* ofBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
-  if (kept === "frr-k8s") yield createFinding("same", "BGP backend", "Your own frr-k8s stays.")
+  if (kept === "frr-k8s") yield createMigrationFinding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
-    yield createFinding("same", "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.")
+    yield createMigrationFinding("same", "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.")
   else if (bgp === "native")
-    yield createFinding("same", "BGP backend", "It stays built in. Each session restarts once.")
+    yield createMigrationFinding("same", "BGP backend", "It stays built in. Each session restarts once.")
   else
-    yield createFinding(
+    yield createMigrationFinding(
       "different",
       "BGP backend",
       `Built-in BGP replaces ${bgp}. A speaker connects after FRR on its node has stopped, so routes can be missing for some seconds (docs/from-metallb.md).`,
@@ -130,7 +130,7 @@ function* ofFrr(
     const { kind, namespace, name } = getObjectId(object, "")
     const extras = asString(getObjectAt(object, "data")["extras"]).trim()
     if (kind === "ConfigMap" && name === "bgpextras" && extras !== "")
-      yield createFinding(
+      yield createMigrationFinding(
         "lost",
         `ConfigMap ${namespace}/${name}`,
         "Only the FRR sidecar reads it. Set speaker.frr.enabled=true to keep that. BGPPeer annotations can replace most of it (docs/annotations.md).",
@@ -142,7 +142,7 @@ function* ofFrr(
       !asString(getObjectAt(object, "metadata")["name"]).startsWith("metallb-"),
   )
   for (const object of own)
-    yield createFinding(
+    yield createMigrationFinding(
       "lost",
       formatObjectId(getObjectId(object, "")),
       "It has no effect without frr-k8s. BGPPeer annotations can replace most of it (docs/annotations.md).",
@@ -155,7 +155,7 @@ function* ofFrr(
     return ofFrr && asStringMap(annotations)["helm.sh/resource-policy"] !== "keep" ? asString(name) : []
   })
   if (dropped.length > 0)
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       `definitions of ${frrGroup}`,
       "The upgrade can delete these CRDs and all FRRConfigurations. To keep them, run:",
@@ -173,15 +173,15 @@ function* ofConfiguration(
   const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, complete: true })
   for (const { severity, object = "configuration", field, text } of findings)
     if (severity === "error")
-      yield createFinding("first", object, `Invalid. ${field === undefined ? "" : `${field}: `}${text}`)
-    else if (object.startsWith("ConfigMap") && field === undefined) yield createFinding("lost", object, text)
+      yield createMigrationFinding("first", object, `Invalid. ${field === undefined ? "" : `${field}: `}${text}`)
+    else if (object.startsWith("ConfigMap") && field === undefined) yield createMigrationFinding("lost", object, text)
   const counted = Map.groupBy(
     objects.filter((object) => isMetalLBResource(object) && object["kind"] !== undefined && !isReport(object)),
     ({ kind }) => asString(kind),
   )
   const counts = [...counted].map(([kind, all]) => `${all.length} ${kind}${all.length === 1 ? "" : "s"}`).sort()
   if (counts.length > 0 && valid)
-    yield createFinding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
+    yield createMigrationFinding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
 }
 
 /** Returns true for an object that the daemons write, such as a ServiceL2Status or a ConfigurationState. */
@@ -198,14 +198,14 @@ function* ofServices(
   })
   const moving = services.filter(({ addresses: { before, after } }) => before.join() !== after.join())
   for (const { service, addresses } of moving)
-    yield createFinding(
+    yield createMigrationFinding(
       "different",
       `Service ${service}`,
       `Its address changes from ${addresses.before.join(", ") || "none"} to ${addresses.after.join(", ") || "none"}. ${addresses.reasons.join("; ")}`,
     )
   const unchangedCount = unchanged + services.length - moving.length
   if (unchangedCount > 0)
-    yield createFinding(
+    yield createMigrationFinding(
       "same",
       "Services",
       `With this configuration they keep their addresses (${unchangedCount} compared).`,

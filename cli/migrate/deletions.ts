@@ -1,7 +1,7 @@
 import { getObjectId, formatObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { createFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import type { HelmRelease } from "./release.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
@@ -43,7 +43,7 @@ export function* checkDeletions(release: HelmRelease, liveObjects: readonly Json
 
   if (subchartPath.length > 0) {
     const atRisk = deletable(parentObjects)
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       `Helm release ${name}`,
       `MetalLB is a subchart of the chart ${chart}. Change that dependency. Do not upgrade the release to Troupe's chart itself, ` +
@@ -56,12 +56,13 @@ export function* checkDeletions(release: HelmRelease, liveObjects: readonly Json
   )
   const [lost, obsolete] = [added, upstream].map((group) => deletable(group.map(({ object }) => object)))
   if (lost)
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       `Objects of the chart ${chart}`,
       `Helm would delete ${lost}. Annotate them with helm.sh/resource-policy=keep.`,
     )
-  if (obsolete) yield createFinding("different", "Objects that only MetalLB needs", `Helm deletes ${obsolete}.`)
+  if (obsolete)
+    yield createMigrationFinding("different", "Objects that only MetalLB needs", `Helm deletes ${obsolete}.`)
 }
 
 function isReplaced({ template, object }: HelmRelease["objects"][number], { values }: HelmRelease): boolean {

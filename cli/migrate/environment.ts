@@ -1,7 +1,7 @@
 import { parse } from "yaml"
 import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
-import { createFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
 export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
@@ -12,7 +12,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     (one) => asStringMap(getObjectAt(one, "metadata")["labels"])["svccontroller.k3s.cattle.io/svcname"] !== undefined,
   )
   if (klipper !== undefined)
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       "k3s ServiceLB",
       "It manages the same Services, and would overwrite their addresses. Start the k3s servers with --disable=servicelb",
@@ -20,7 +20,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
 
   const vip = [...of("DaemonSet"), ...of("Pod")].find((one) => containersOf(one).some(servesByKubeVip))
   if (vip !== undefined)
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       `kube-vip, ${name(vip)}`,
       "It manages the same Services, and would overwrite their addresses. Set its variable svc_enable to false",
@@ -29,7 +29,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
   const proxy = of("ConfigMap").find((one) => getObjectAt(one, "metadata")["name"] === "kube-proxy")
   const configuration = yamlOf(asString(getObjectAt(proxy, "data")["config.conf"]))
   if (configuration["mode"] === "ipvs" && getObjectAt(configuration, "ipvs")["strictARP"] !== true)
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       "kube-proxy",
       "It runs in IPVS mode without strictARP, so every node answers ARP for every address. Set ipvs.strictARP to true in ConfigMap kube-system/kube-proxy, and restart kube-proxy",
@@ -43,7 +43,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     ),
   )
   if (layer2.length > 0 && clouds.size > 0)
-    yield createFinding(
+    yield createMigrationFinding(
       "different",
       `nodes at ${[...clouds].join(", ")}`,
       "Cloud networks drop ARP for addresses that they did not assign. Layer 2 mode works with neither MetalLB nor Troupe.",
@@ -52,7 +52,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     asArray(getObjectAt(one, "spec")["interfaces"]).filter((each) => asString(each).startsWith("wl")),
   )
   if (wireless.length > 0)
-    yield createFinding(
+    yield createMigrationFinding(
       "different",
       `interface ${wireless.join(", ")}`,
       "Many Wi-Fi access points drop ARP replies for additional addresses. Layer 2 mode then works with neither MetalLB nor Troupe.",

@@ -20,7 +20,7 @@ export interface MigrationFinding {
 }
 
 /** Builds a finding from its category, subject, explanation and optional remedy. */
-export const createFinding = (
+export const createMigrationFinding = (
   impact: MigrationImpact,
   subject: string,
   text: string,

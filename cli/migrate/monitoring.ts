@@ -1,6 +1,6 @@
 import { getObjectId, formatObjectId } from "../../admin/manifests/objects.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { createFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { getEffectiveValue } from "./settings.ts"
@@ -17,7 +17,7 @@ export function* checkScrapeConfiguration(
   const oldPort = before.get("--port") ?? (wasHttp ? "7472" : "9120")
   const port = after && getEffectiveValue(component, after, "--port")
   if (wasHttp)
-    yield createFinding(
+    yield createMigrationFinding(
       "different",
       `${component} metrics`,
       `HTTP port ${oldPort} becomes HTTPS port ${port ?? "9120 by default"}, named metricshttps, and needs a token. Update your own scrape configuration (docs/monitoring.md).`,
@@ -35,9 +35,9 @@ export function* checkScrapeConfiguration(
     `${asString(all["prometheus.io/scheme"]) || "http"} port ${asString(all["prometheus.io/port"]) || defaultPort}`
   const [from, to, served] = [endpointOf(annotations, oldPort), endpointOf(next, port), `https port ${port}`]
   const subject = `${component} scrape annotations`
-  if (to !== served) yield createFinding("first", subject, `They point to ${to}. Change them to ${served}.`)
-  else if (from === to) yield createFinding("same", subject, `They point to ${to}.`)
-  else yield createFinding("different", subject, `They change from ${from} to ${to}.`)
+  if (to !== served) yield createMigrationFinding("first", subject, `They point to ${to}. Change them to ${served}.`)
+  else if (from === to) yield createMigrationFinding("same", subject, `They point to ${to}.`)
+  else yield createMigrationFinding("different", subject, `They change from ${from} to ${to}.`)
 }
 
 /** The `metallb_` metrics that Troupe exports. */
@@ -81,8 +81,10 @@ export function* checkPrometheusRules(
     const names = [...new Set(rules.flatMap((rule) => metricNames(asString(getObjectAt(rule)["expr"]))))]
     const missing = names.filter((name) => !isAvailable(name))
     const hint = missing.some((name) => name.startsWith("frrk8s_")) ? " Replace the prefix frrk8s_ with metallb_." : ""
-    if (missing.length > 0) yield createFinding("lost", source, `Troupe does not export ${missing.join(", ")}.${hint}`)
-    else if (names.length > 0) yield createFinding("same", source, `The metric names stay (${names.length} compared).`)
+    if (missing.length > 0)
+      yield createMigrationFinding("lost", source, `Troupe does not export ${missing.join(", ")}.${hint}`)
+    else if (names.length > 0)
+      yield createMigrationFinding("same", source, `The metric names stay (${names.length} compared).`)
   }
 }
 

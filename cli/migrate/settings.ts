@@ -68,7 +68,7 @@ export const getHelmValueKeys = (component: MetallbComponent): Readonly<Record<s
 })
 
 /** The input of Troupe's chart. */
-export interface ChartInput {
+export interface HelmChartInput {
   readonly releaseName: string
   /** `metallb`, or the alias of the subchart. */
   readonly chartName: string
@@ -79,7 +79,7 @@ export interface ChartInput {
  * Predicts the settings that Troupe's chart gives a daemon for MetalLB's values. Without `chart`, returns those of the plain
  * manifests. A test compares the result with Helm's output.
  */
-export function predictSettings(component: MetallbComponent, chart?: ChartInput): WorkloadSettings {
+export function predictSettings(component: MetallbComponent, chart?: HelmChartInput): WorkloadSettings {
   const value = (key: string): string => {
     const found = key.split(".").reduce<unknown>((at, name) => getObjectAt(at)[name], chart?.values)
     return typeof found === "number" || found === true ? String(found) : asString(found)
@@ -117,7 +117,7 @@ export function predictSettings(component: MetallbComponent, chart?: ChartInput)
 }
 
 /** Computes the chart's name prefix and speaker labels, as `templates/_names.tpl` does. */
-function namesOf(chart: ChartInput | undefined): { readonly prefix: string; readonly labels: string } {
+function namesOf(chart: HelmChartInput | undefined): { readonly prefix: string; readonly labels: string } {
   if (chart === undefined) return { prefix: "", labels: "app=metallb,component=speaker" }
   const { releaseName, chartName, values } = chart
   const name = asString(values["nameOverride"]) || chartName

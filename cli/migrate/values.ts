@@ -1,7 +1,7 @@
 import { Compile } from "typebox/schema"
 import schema from "../../deploy/chart/values.schema.json" with { type: "json" }
 import { isObject, type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { createFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { metallbComponents } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 
@@ -15,13 +15,13 @@ export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, 
 export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFinding> {
   const { values } = release
   const rejected = (key: string, text: string, replacement: string) =>
-    createFinding(
+    createMigrationFinding(
       "first",
       `value ${key}`,
       `${text} Then add this option to the upgrade:`,
       formatHelmSetOption(release, key, replacement),
     )
-  const ignored = (key: string, text: string) => createFinding("ignored", `value ${key}`, text)
+  const ignored = (key: string, text: string) => createMigrationFinding("ignored", `value ${key}`, text)
 
   if (values["configInline"] && isValueSet(values["configInline"]))
     yield rejected("configInline", "Convert it to resources with troupe migrate configmap.", "false")
@@ -46,7 +46,7 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
   for (const key of unknownKeys(values, schema)) yield ignored(key, "Troupe's chart has no such value.")
   const [, errors] = Compile(schema as object).Errors(values)
   for (const { instancePath, message } of errors)
-    yield createFinding("first", `value ${instancePath.slice(1).replaceAll("/", ".")}`, `It ${message}.`)
+    yield createMigrationFinding("first", `value ${instancePath.slice(1).replaceAll("/", ".")}`, `It ${message}.`)
 }
 
 /** Returns false for an absent value, and for an empty text, list or map. */

@@ -1,6 +1,6 @@
 import { estimateSpeakerMemoryMib } from "../../daemon/memory-limit.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, parseJson, asString } from "../../kubernetes/client/json.ts"
-import { createFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import {
   type MetallbComponent,
   metallbComponents,
@@ -79,7 +79,7 @@ export function* checkSettings(
   const subject = `${component} flags and variables`
   if (after === undefined) {
     const flags = [...before.keys()].join(", ")
-    return yield createFinding(
+    return yield createMigrationFinding(
       "unknown",
       subject,
       `Compare them with the output of helm template. The Pods have ${flags}.`,
@@ -101,28 +101,28 @@ export function* checkSettings(
           ? `It becomes ${next}.`
           : "Its value changes."
     if (isFlag && findFlag(component, setting) === undefined)
-      yield createFinding("lost", subject, "Troupe has no such flag.")
+      yield createMigrationFinding("lost", subject, "Troupe has no such flag.")
     else if (next === value) unchanged++
-    else if (harmlessSettings.test(setting)) yield createFinding("different", subject, change)
+    else if (harmlessSettings.test(setting)) yield createMigrationFinding("different", subject, change)
     else if (release === undefined)
-      yield createFinding("first", subject, `${change} Set it in Troupe's manifests before you apply them.`)
-    else if (!isFlag) yield createFinding("first", subject, `${change} Set it again after the upgrade.`)
+      yield createMigrationFinding("first", subject, `${change} Set it in Troupe's manifests before you apply them.`)
+    else if (!isFlag) yield createMigrationFinding("first", subject, `${change} Set it again after the upgrade.`)
     else {
       const key = getHelmValueKeys(component)[setting]
       const option =
         key === undefined
           ? formatHelmSetOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`)
           : formatHelmSetOption(release, key, value)
-      yield createFinding("first", subject, `${change} To keep it, add this option to the upgrade:`, option)
+      yield createMigrationFinding("first", subject, `${change} To keep it, add this option to the upgrade:`, option)
     }
   }
   if (after.has("--ml-labels") && !before.has("--ml-labels"))
-    yield createFinding(
+    yield createMigrationFinding(
       "different",
       "Gossip (memberlist)",
       "It is turned on. The nodes must reach each other on port 7946.",
     )
-  if (unchanged > 0) yield createFinding("same", subject, `${unchanged} of ${before.size} keep their value.`)
+  if (unchanged > 0) yield createMigrationFinding("same", subject, `${unchanged} of ${before.size} keep their value.`)
 }
 
 /** Lists the customized fields of a Pod template that Troupe's manifests or chart would remove. */
@@ -149,7 +149,7 @@ export function* checkPodSpec(
   const values = { ...release?.values, ...getObjectAt(release?.values, component) }
   for (const [field, value] of Object.entries(customized))
     if (isValueSet(value) && !isValueSet(values[field]))
-      yield createFinding(
+      yield createMigrationFinding(
         "first",
         `${component} ${field}`,
         `Your setting is removed. Add it to Troupe's ${release ? "values" : "manifests"}.`,
@@ -179,14 +179,14 @@ export function* checkResourceLimits(
   const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(asString(memory)) ?? []
   const neededMib = component === "speaker" ? estimateSpeakerMemoryMib(serviceCount) : controllerMemoryMib
   if (Number(amount) * (unitBytes[unit] ?? Infinity) < neededMib * 2 ** 20)
-    yield createFinding(
+    yield createMigrationFinding(
       "first",
       `${component} memory limit`,
       `${asString(memory)} is too low for Troupe. Raise it to ${neededMib}Mi or more${release ? " with this option:" : "."}`,
       release && formatHelmSetOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
     )
   if (cpu !== undefined)
-    yield createFinding(
+    yield createMigrationFinding(
       "unknown",
       `${component} CPU limit`,
       `Whether ${asString(cpu)} is enough depends on the node. Throttling delays start-up and failover.`,

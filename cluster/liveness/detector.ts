@@ -1,5 +1,5 @@
 import type { Heartbeat, HeartbeatSuspect } from "../../protocols/heartbeat/message.ts"
-import { computeSilenceDeadlineMs, type SilenceEvidence, classifySilence, computeRetryIntervalMs } from "./judge.ts"
+import { computeSilenceDeadlineMs, type SilenceEvidence, classifySilence, computeRetryIntervalMs } from "./silence.ts"
 import { HeartbeatOutbox } from "./outbox.ts"
 import { MonitoredPeer, type PeerSuspicion } from "./peer.ts"
 import {

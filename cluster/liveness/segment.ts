@@ -81,8 +81,8 @@ export class SegmentLiveness {
     const { config, members: before } = this.#context
     const ownership = this.#ownership
     this.#context.config = { self, mac, liveness, conflictPolicy }
-    const gone = removed ?? new Set(ownership.table.keys()).difference(new Set(addresses.map(({ ip }) => ip)))
-    for (const ip of gone) ownership.remove(ip)
+    const removedIps = removed ?? new Set(ownership.table.keys()).difference(new Set(addresses.map(({ ip }) => ip)))
+    for (const ip of removedIps) ownership.remove(ip)
     for (const watched of addresses) {
       const { ip } = watched
       ownership.upsert(watched, inherited?.taken.has(ip) === true || inherited?.handingOver?.has(ip) === true)

@@ -75,7 +75,7 @@ export const initialNodeWatch: NodeWatchSchedule = {
  * Updates the node list. `nodes` are the nodes to probe. Earlier answers are kept for all `existing` nodes, so that a
  * node that recovers and fails again before its next probe is still reported.
  */
-export function withNodes(
+export function withWatchedNodes(
   watch: NodeWatchSchedule,
   self: string,
   nodes: readonly string[],

@@ -54,7 +54,7 @@ export function onAlive(
   if (!bootstrap && !isPlausible(context, message, isVerified)) return
   const known = draft.nodes.get(message.node) ?? admit(context, message, addr, port, vsn)
   if (!known) return rejectMessage(context, "table-full", message.node)
-  const moved = !hasSameBytes(known.addr, addr) || known.port !== port
+  const moved = !areOptionalBytesEqual(known.addr, addr) || known.port !== port
   // Only a node that has left may change its address. Otherwise another node is using the same name.
   if (moved && known.state !== "left") {
     context.effects.push({ kind: "member-event", event: "conflict", node: { ...known, addr, port } })
@@ -66,8 +66,8 @@ export function onAlive(
   if (isSelf && !bootstrap) {
     const same =
       message.incarnation === known.incarnation &&
-      hasSameBytes(known.meta, message.meta) &&
-      hasSameBytes(known.vsn, vsn)
+      areOptionalBytesEqual(known.meta, message.meta) &&
+      areOptionalBytesEqual(known.vsn, vsn)
     if (!same) refute(context, known, message.incarnation)
     return
   }
@@ -76,7 +76,7 @@ export function onAlive(
   const changedMs = known.state === "alive" ? known.changedMs : context.nowMs
   const node = put(context, { name: message.node, addr, port, meta, vsn, incarnation, state: "alive", changedMs })
   if (known.state === "dead" || known.state === "left") announce(context, "join", node)
-  else if (!hasSameBytes(known.meta, meta)) announce(context, "update", node)
+  else if (!areOptionalBytesEqual(known.meta, meta)) announce(context, "update", node)
 }
 
 export function onSuspect(context: StepContext, message: SuspectMessage, isVerified = false): void {
@@ -240,8 +240,8 @@ function put(context: StepContext, update: Omit<SwimNode, "incarnationBudget">):
   const observed =
     before?.state === node.state &&
     before.port === node.port &&
-    hasSameBytes(before.addr, node.addr) &&
-    hasSameBytes(before.meta, node.meta)
+    areOptionalBytesEqual(before.addr, node.addr) &&
+    areOptionalBytesEqual(before.meta, node.meta)
   if (!observed && context.effects.at(-1)?.kind !== "members-changed") context.effects.push({ kind: "members-changed" })
   return node
 }
@@ -325,5 +325,5 @@ export function reapDeadNodes(context: StepContext): void {
   context.effects.push({ kind: "members-changed" })
 }
 
-export const hasSameBytes = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
+export const areOptionalBytesEqual = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
   Buffer.compare(a ?? new Uint8Array(), b ?? new Uint8Array()) === 0

@@ -1,7 +1,15 @@
 import type { PacketMessage } from "../../protocols/memberlist/message.ts"
 import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
 import { recordTraffic } from "./isolation.ts"
-import { onAlive, rejoin, onDead, broadcastAlive, hasSameBytes, onSuspect, onSuspicionTimeout } from "./membership.ts"
+import {
+  onAlive,
+  rejoin,
+  onDead,
+  broadcastAlive,
+  areOptionalBytesEqual,
+  onSuspect,
+  onSuspicionTimeout,
+} from "./membership.ts"
 import {
   onAck,
   onIndirectPing,
@@ -122,7 +130,7 @@ function start(context: StepContext): void {
 /** Broadcasts this node's metadata if it has changed. */
 function updateMeta(context: StepContext, meta: Uint8Array): void {
   const { draft } = context
-  if (hasSameBytes(draft.meta, meta)) return
+  if (areOptionalBytesEqual(draft.meta, meta)) return
   draft.meta = meta
   if (draft.leaving === "no") broadcastAlive(context)
 }

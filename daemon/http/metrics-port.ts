@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto"
 import { sleep, systemClock, type ClientClock } from "../../kubernetes/client/time.ts"
 import type { AccessCheck } from "../../kubernetes/client/access.ts"
 import { dayMs, type KeyPair } from "../../kubernetes/certificates/certificates.ts"
-import { orderSelfSigned } from "../../kubernetes/certificates/order.ts"
+import { issueSelfSignedInSubprocess } from "../../kubernetes/certificates/subprocess.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { TlsSettings } from "../flags/tls.ts"
@@ -94,7 +94,7 @@ function renewSelfSigned(
 
 async function selfSigned(time: ClientClock): Promise<Result<KeyPair, string>> {
   try {
-    return ok(await orderSelfSigned(time.wallMs()))
+    return ok(await issueSelfSignedInSubprocess(time.wallMs()))
   } catch (error) {
     return err(`no certificate: ${error instanceof Error ? error.message : "unknown error"}`)
   }

@@ -7,7 +7,7 @@ const maxPerConnection = 2
 const maxOpen = 1_000
 const maxUnsentBytes = 16 * 1024 * 1024
 
-export type RequestRefusal = "pipelining" | "requests"
+export type RequestQueueRejection = "pipelining" | "requests"
 
 interface OpenRequest {
   unsentBytes: number
@@ -16,7 +16,7 @@ interface OpenRequest {
 
 /** Limits the memory and the CPU time that the open requests of one port take. */
 export class RequestQueue {
-  readonly #onRefused: (reason: RequestRefusal) => void
+  readonly #onRefused: (reason: RequestQueueRejection) => void
   /** The open requests, oldest first. */
   readonly #open = new Map<ServerResponse, OpenRequest>()
   readonly #waiting = new Set<OpenRequest>()
@@ -24,7 +24,7 @@ export class RequestQueue {
   #unsentBytes = 0
   #isScheduled = false
 
-  constructor(onRefused: (reason: RequestRefusal) => void) {
+  constructor(onRefused: (reason: RequestQueueRejection) => void) {
     this.#onRefused = onRefused
   }
 

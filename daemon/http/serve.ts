@@ -7,7 +7,7 @@ import { BodyReader } from "./bodies.ts"
 import { ConnectionLimiter } from "./connections.ts"
 import { createHttpServer, formatListenError, toSecureOptions, type ServerTls } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
-import { RequestQueue, type RequestRefusal } from "./requests.ts"
+import { RequestQueue, type RequestQueueRejection } from "./requests.ts"
 
 /** The response of a handler. `type` is the Content-Type, and defaults to plain text. */
 export interface HandlerResponse {
@@ -48,17 +48,17 @@ export interface HttpServer {
    */
   readonly use: (pair: KeyPair) => void
   /** Counts dropped connections and requests by reason. */
-  readonly refused: () => ReadonlyMap<RefusalReason, number>
+  readonly refused: () => ReadonlyMap<HttpRejectionReason, number>
   readonly close: () => Promise<void>
 }
 
-export type RefusalReason =
+export type HttpRejectionReason =
   | "connections"
   | "connections-of-source"
   | "headers"
   | "bodies"
   | "body-late"
-  | RequestRefusal
+  | RequestQueueRejection
 
 /** Builds a plain-text response with a trailing newline. */
 export const textResponse = (body: string, status = 200): HandlerResponse => ({ status, body: `${body}\n` })
@@ -101,8 +101,8 @@ export async function serveHttp(
   at: HttpListenAddress,
   handlers: readonly HttpHandler[],
 ): Promise<Result<HttpServer, string>> {
-  const refused = new Map<RefusalReason, number>()
-  const refuse = (reason: RefusalReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
+  const refused = new Map<HttpRejectionReason, number>()
+  const refuse = (reason: HttpRejectionReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
   const connections = new ConnectionLimiter(connectionLimits, refuse)
   const rules = "bodies" in at ? at.bodies : undefined
   const bodies = new BodyReader(rules?.budgetBytes ?? 0, refuse)

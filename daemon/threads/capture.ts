@@ -1,7 +1,7 @@
 import { type FrameCaptureConfig, frameCaptureActor } from "../../actors/capture/capture.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createPollLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/poll-loop.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"

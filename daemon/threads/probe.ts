@@ -2,7 +2,7 @@ import { type ObserverConfig, observerActor } from "../../actors/probe/observer.
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { hostPort } from "../../io/host.ts"
 import { createPacketPort } from "../../io/packet-port.ts"
-import { createPollLoop } from "../../io/raw-loop.ts"
+import { createPollLoop } from "../../io/poll-loop.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"

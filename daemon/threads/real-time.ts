@@ -1,5 +1,5 @@
 import { ThreadPriority } from "../../io/priority.ts"
-import type { PollLoop } from "../../io/raw-loop.ts"
+import type { PollLoop } from "../../io/poll-loop.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */

@@ -12,7 +12,7 @@ import {
 } from "./pool-allocator.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
-import { TombstoneMap } from "./sticky-map.ts"
+import { TombstoneMap } from "./tombstone-map.ts"
 
 /** A request from an allocation decision. Pool actors handle it in the controller, an `AllocationTable` elsewhere. */
 export type AllocationRequest = PoolRequest | { readonly kind: "release"; readonly key: ServiceKey }

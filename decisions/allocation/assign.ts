@@ -129,7 +129,7 @@ export function* assignFromPool(
  * Runs steps that assign new addresses, and has the pools apply `troupe.dev/exclude` and `troupe.dev/probe-before-assign`
  * to them. Stops at the first address that must be probed, so that a pending probe never leads to another pool.
  */
-export function* withNewAddressChecks<T>(
+export function* withConflictChecks<T>(
   { service, pools, hints }: DecisionContext,
   steps: AllocationSteps<Result<T, AllocationRefusal>>,
 ): AllocationSteps<Result<T, AllocationRefusal>> {

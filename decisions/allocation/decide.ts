@@ -18,7 +18,7 @@ import {
 import type { Assignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationRefusal, type AllocationRefusal } from "./reasons.ts"
 import { canAddFamily, getRequestedPools } from "./request.ts"
-import { type AllocationSteps, type AddressGrant, assignFromPool, withNewAddressChecks } from "./assign.ts"
+import { type AllocationSteps, type AddressGrant, assignFromPool, withConflictChecks } from "./assign.ts"
 import type { AllocationHints } from "./reservations.ts"
 import { findPool } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -81,7 +81,7 @@ function checkPreconditions(service: ServiceFacts, pools: ReadonlyMap<string, Po
 
 function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> {
   const { service, reasons } = context
-  const chosen = yield* withNewAddressChecks(context, chooseAddresses(context))
+  const chosen = yield* withConflictChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
     const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeAllocationRefusal(chosen.error)}`
@@ -102,7 +102,7 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
 function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant): AllocationSteps<AllocationResult> {
   const { service, pools, reasons } = context
   const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
-  const grown = yield* withNewAddressChecks(
+  const grown = yield* withConflictChecks(
     context,
     assignFromPool(context, names, addresses.map(getOtherFamily), addresses),
   )

@@ -1,4 +1,4 @@
-import { TombstoneMap } from "./sticky-map.ts"
+import { TombstoneMap } from "./tombstone-map.ts"
 
 /**
  * The free addresses of one range, as numbers. Finds the lowest in amortized logarithmic time: a cursor marks the

@@ -6,7 +6,7 @@ import { type AddressCandidate, compareCandidates, type PoolReservations } from 
 import { countPoolCapacity, isBuggyAddress, type AddressRange, listAssignableRanges } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
-import { TombstoneMap } from "./sticky-map.ts"
+import { TombstoneMap } from "./tombstone-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The properties that determine whether Services can share an address. */

@@ -65,8 +65,8 @@ export function computeFailoverRank(
   const nodes = listConsideredNodes(view, speakers, scope).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
-  const fitBy = (on: ClusterView): readonly string[] =>
-    nodes.filter((node) => findExclusionIfAlive(node, { ...context, view: on }) === undefined)
+  const fitBy = (clusterView: ClusterView): readonly string[] =>
+    nodes.filter((node) => findExclusionIfAlive(node, { ...context, view: clusterView }) === undefined)
   const fit = fitBy(view)
   const { claims, spread } = getPrecedence(election.ip, policies)
   const spreadOnly: ElectionPrecedence = { ...(spread && { spread }) }

@@ -18,7 +18,7 @@ export type ElectionFacts =
   /** A speaker does not support policies, or fast fail-over is off. MetalLB's order applies. */
   | { readonly kind: "off"; readonly reason: string }
 
-/** The subnets that a speaker publishes by gossip. `interface` is the `interfaceTag` of the interface's name. */
+/** The subnets that a speaker publishes by gossip. `interface` is the `hashInterfaceName` of the interface's name. */
 export interface NodeSubnets {
   /** True if the node has more subnets than fit into its metadata. */
   readonly isTruncated: boolean

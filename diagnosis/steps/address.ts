@@ -11,7 +11,7 @@ import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
 import { failedCheck, passedCheck } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
-import { listServiceAddresses, formatList, deduplicate, conjugate } from "../words.ts"
+import { listServiceAddresses, formatList, deduplicate, conjugate } from "../text.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
 export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {

@@ -1,10 +1,10 @@
 import type { DiagnosisFinding } from "../diagnosis.ts"
-import { getNeighborProtocol } from "../first-line.ts"
+import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedReply } from "../observations.ts"
 import { getObservation } from "../checks.ts"
 import { listNodeInterfaces } from "../subnets.ts"
-import { formatList, formatSysctlName, deduplicate } from "../words.ts"
+import { formatList, formatSysctlName, deduplicate } from "../text.ts"
 import type { ResolutionAttempt } from "./unanswered.ts"
 
 type Conflict = Omit<DiagnosisFinding, "effect" | "measured">

@@ -11,7 +11,7 @@ import {
   describeSilentAddresses,
   deduplicate,
   conjugate,
-} from "../words.ts"
+} from "../text.ts"
 
 /** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port. */
 export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan): readonly ServiceCheck[] {

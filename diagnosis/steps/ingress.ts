@@ -20,7 +20,7 @@ import {
   describeSilentAddresses,
   deduplicate,
   usesProtocol,
-} from "../words.ts"
+} from "../text.ts"
 import { isFilteredOn } from "./return-path.ts"
 import { collectRouterProbes } from "./routes.ts"
 

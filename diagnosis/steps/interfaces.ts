@@ -4,7 +4,7 @@ import type { DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedInterface } from "../observations.ts"
 import { findAttachedInterfaces, listNodeInterfaces, findSubnet } from "../subnets.ts"
-import { formatList, describeSilentAddresses } from "../words.ts"
+import { formatList, describeSilentAddresses } from "../text.ts"
 
 type InterfaceProblem = Omit<DiagnosisFinding, "effect" | "measured">
 

@@ -14,7 +14,7 @@ import {
   untestableCheck,
 } from "../checks.ts"
 import { findAttachedInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
-import { listServiceAddresses, formatList, formatSysctlName } from "../words.ts"
+import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
 const outsidePath = "the path from outside clients"
 

@@ -4,7 +4,7 @@ import type { DiagnosisInput } from "../input.ts"
 import type { RouterObservation } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import { failedCheck, isInapplicable, notProbedCheck, passedCheck, getObservation, untestableCheck } from "../checks.ts"
-import { listServiceAddresses, describeSilentAddresses, deduplicate, usesProtocol } from "../words.ts"
+import { listServiceAddresses, describeSilentAddresses, deduplicate, usesProtocol } from "../text.ts"
 
 /** The probes of one address that went through one router. */
 export interface RouterProbes {

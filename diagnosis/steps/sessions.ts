@@ -10,7 +10,7 @@ import {
   type SessionCause,
   describeMissingSession,
 } from "../session-error.ts"
-import { listServiceAddresses, pluralize, describeSilentAddresses } from "../words.ts"
+import { listServiceAddresses, pluralize, describeSilentAddresses } from "../text.ts"
 
 type SessionFinding = SessionCause & Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 

@@ -4,12 +4,12 @@ import {
   getNeighborProtocol,
   summarizeLostReplies,
   summarizeLostRequests,
-} from "../first-line.ts"
+} from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ResolutionObservation } from "../observations.ts"
 import { getObservation } from "../checks.ts"
 import { findAttachedInterfaces } from "../subnets.ts"
-import { formatList, pluralize, describeSilentAddresses, deduplicate } from "../words.ts"
+import { formatList, pluralize, describeSilentAddresses, deduplicate } from "../text.ts"
 
 /** One node's attempt to resolve one address on one interface. */
 export type ResolutionAttempt = ResolutionObservation & { readonly node: string }

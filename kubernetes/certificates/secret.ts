@@ -5,7 +5,7 @@ import { type ApiFailure, isNotFound } from "../client/failure.ts"
 import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
 import type { ClientLog } from "../client/log.ts"
 import { type Certificates, type SecretFile, secretFiles } from "./certificates.ts"
-import { orderCertificates, orderServerCertificate } from "./order.ts"
+import { issueCertificatesInSubprocess, issueServerCertificateInSubprocess } from "./subprocess.ts"
 import { describeCertificateReason, checkCertificates, type CertificatePems } from "./verdict.ts"
 
 export interface CertificateSecret {
@@ -46,8 +46,8 @@ export async function ensureCertificates(
   log.info("new webhook certificates", { op: "certRotation", secret: `${namespace}/${name}`, reasons })
   const certificates =
     verdict.decision === "renew-all"
-      ? await orderCertificates(dnsName, nowMs)
-      : { ca: present.ca, server: await orderServerCertificate(present.ca, dnsName, nowMs) }
+      ? await issueCertificatesInSubprocess(dnsName, nowMs)
+      : { ca: present.ca, server: await issueServerCertificateInSubprocess(present.ca, dnsName, nowMs) }
   const body = withCertificates(secret, namespace, name, certificates)
   const common = { resource: "secrets", query: fieldManagerQuery, body, signal }
   const written = await cluster.request(

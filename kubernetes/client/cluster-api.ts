@@ -45,7 +45,7 @@ import { createFrrK8sHost } from "./frr-k8s.ts"
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
 import type { ClientLog } from "./log.ts"
-import { createOwnPod } from "./own-pod.ts"
+import { createPodOwnerLookup } from "./own-pod.ts"
 import { type FencedService, createPodReadinessWriter } from "./pod-readiness.ts"
 import { createPoolStatusWriter } from "./pool-status.ts"
 import type { ReconcilerCounts } from "./reconciler.ts"
@@ -55,8 +55,8 @@ import { createSessionStateWriter } from "./session-states.ts"
 import { parseSilentNodeReport, createSilentNodeReportWriter } from "./silent-node-reports.ts"
 import { createStatusWriter } from "./status-write.ts"
 import { systemClock, type ClientClock } from "./time.ts"
-import { createEndpointsTopic, createObjectTopic, type Topic, createWholeSetTopic } from "./topics.ts"
-import { joinTopics } from "./watch.ts"
+import { createEndpointsTopic, createObjectTopic, type WatchTopic, createSnapshotTopic } from "./topics.ts"
+import { subscribeToTopics } from "./watch.ts"
 
 export interface ClusterApiOptions {
   /** The namespace in which Troupe is installed. */
@@ -115,8 +115,8 @@ export function createClusterApi(
   const knownServices = () => started.service?.values ?? new Map<string, CachedService>()
   const writer = createStatusWriter(cluster, time, knownService)
   const started: { service?: Informer<CachedService> } = {}
-  const topics = new Map<string, Topic>()
-  const getOwnPod = createOwnPod(cluster, namespace, podName, log)
+  const topics = new Map<string, WatchTopic>()
+  const getOwnPod = createPodOwnerLookup(cluster, namespace, podName, log)
   const writing = { cluster, namespace, ownPod: getOwnPod, informer, log, time }
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
   const states = createConfigurationStateWriter({
@@ -195,7 +195,7 @@ export function createClusterApi(
     const resources = resourceInformers()
     const secretsToo = withSecrets ? secretInformer() : undefined
     const others = [nodeInformer(), namespaceInformer(), ...(secretsToo ? [secretsToo] : [])]
-    return createWholeSetTopic(
+    return createSnapshotTopic(
       [...Object.values(resources), ...others],
       () => {
         const facts = toConfigurationFacts(resources, nodeInformer(), namespaceInformer(), secretsToo)
@@ -212,7 +212,7 @@ export function createClusterApi(
     deliver: (on: ClusterHandlers, all: readonly T[]) => void,
   ) => {
     const objects = informer(collection, keep)
-    return createWholeSetTopic(
+    return createSnapshotTopic(
       [objects],
       () => {
         const all = [...objects.values.values()]
@@ -234,13 +234,13 @@ export function createClusterApi(
     return response.ok ? asString(getObjectAt(getObjectAt(response.value), "spec")["renewTime"]) : undefined
   }
 
-  function topic(name: string, start: () => Topic): Topic {
+  function topic(name: string, start: () => WatchTopic): WatchTopic {
     const found = topics.get(name) ?? start()
     topics.set(name, found)
     return found
   }
 
-  function topicsFor(wanted: WatchSelection): readonly Topic[] {
+  function topicsFor(wanted: WatchSelection): readonly WatchTopic[] {
     const { services, endpoints, nodes, configuration, passwordSecrets = false } = wanted
     const { serviceReports, silentNodes, speakerPods } = wanted
     const configured = passwordSecrets ? "configuration with secrets" : "configuration"
@@ -258,7 +258,8 @@ export function createClusterApi(
   }
 
   return {
-    watch: (wanted: WatchSelection, on: ClusterHandlers) => joinTopics(topicsFor(wanted), on, cluster.server, log),
+    watch: (wanted: WatchSelection, on: ClusterHandlers) =>
+      subscribeToTopics(topicsFor(wanted), on, cluster.server, log),
     writeServiceStatus: (write: ServiceStatusWrite) => writer.write(write),
     recordEvent: (event: ServiceEvent) => events.record(event),
     recordNodeEvent: (event: NodeEvent) => events.recordOnNode(event),

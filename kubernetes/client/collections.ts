@@ -41,7 +41,7 @@ export const clusterWide = (apiVersion: string, resource: string, kind: string):
 
 export const daemonSets = clusterWide("apps/v1", "daemonsets", "DaemonSet")
 export const deployments = clusterWide("apps/v1", "deployments", "Deployment")
-export const customResourceDefinitions = clusterWide(
+export const crdCollection = clusterWide(
   "apiextensions.k8s.io/v1",
   "customresourcedefinitions",
   "CustomResourceDefinition",

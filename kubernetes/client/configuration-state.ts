@@ -7,7 +7,7 @@ import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
-import type { OwnPod } from "./own-pod.ts"
+import type { PodOwnerLookup } from "./own-pod.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { type ClientClock, formatTimestamp } from "./time.ts"
 
@@ -33,7 +33,7 @@ interface DesiredState {
 export interface ConfigurationStateOptions {
   readonly cluster: Cluster
   readonly namespace: string
-  readonly ownPod: OwnPod
+  readonly ownPod: PodOwnerLookup
   /** Watches the object, and calls `changed` on each change. */
   readonly follow: (collection: Collection, changed: () => void) => void
   readonly log: ClientLog

@@ -8,10 +8,15 @@ import { type OwnerReference, getUid } from "./metadata.ts"
 type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
 
 /** Returns an owner reference to this Pod, or undefined outside a Pod. */
-export type OwnPod = (signal: AbortSignal) => Promise<OwnerResult>
+export type PodOwnerLookup = (signal: AbortSignal) => Promise<OwnerResult>
 
 /** Reads the Pod on first use, and caches a successful result. */
-export function createOwnPod(cluster: Cluster, namespace: string, podName: string | undefined, log: ClientLog): OwnPod {
+export function createPodOwnerLookup(
+  cluster: Cluster,
+  namespace: string,
+  podName: string | undefined,
+  log: ClientLog,
+): PodOwnerLookup {
   if (podName === undefined || podName === "") return async () => ok(undefined)
   let known: Promise<OwnerResult> | undefined
   return async (signal) => {

@@ -4,14 +4,14 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { serviceReportSpec } from "../resources/service-report.ts"
 import { serviceReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { type SpeakerReportsOptions, createReportWriter } from "./speaker-reports.ts"
+import { type SpeakerReportsOptions, createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
 
 const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
 export const createServiceReportWriter = (options: SpeakerReportsOptions) =>
-  createReportWriter(serviceReportCollection(options.namespace), specOf, options)
+  createSpeakerReportWriter(serviceReportCollection(options.namespace), specOf, options)
 
 function specOf({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
   const named = findings.map(({ service, uid, reason, message, nodes }) => {

@@ -9,7 +9,7 @@ import type { Informer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { isVersionAtLeast } from "./metadata.ts"
-import type { OwnPod } from "./own-pod.ts"
+import type { PodOwnerLookup } from "./own-pod.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   buildStatusLabels,
@@ -30,7 +30,7 @@ export interface ServiceStatusesOptions {
   readonly kind: StatusKind
   readonly cluster: Cluster
   readonly namespace: string
-  readonly ownPod: OwnPod
+  readonly ownPod: PodOwnerLookup
   readonly informer: (
     collection: Collection,
     keep: (object: JsonObject) => StatusObject | undefined,

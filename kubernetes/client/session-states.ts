@@ -11,14 +11,14 @@ import type { Informer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asStringMap } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
-import type { OwnPod } from "./own-pod.ts"
+import type { PodOwnerLookup } from "./own-pod.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { type ClientClock, formatTimestamp } from "./time.ts"
 
 export interface SessionStatesOptions {
   readonly cluster: Cluster
   readonly namespace: string
-  readonly ownPod: OwnPod
+  readonly ownPod: PodOwnerLookup
   readonly informer: (collection: Collection, keep: (object: JsonObject) => JsonObject) => Informer<JsonObject>
   readonly log: ClientLog
   readonly time: ClientClock

@@ -3,12 +3,12 @@ import { validateSchema } from "../../config/resources/check.ts"
 import { silentNodeReportSpec } from "../resources/silent-node-report.ts"
 import { silentNodeCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { type SpeakerReportsOptions, createReportWriter } from "./speaker-reports.ts"
+import { type SpeakerReportsOptions, createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
 
 /** Writes this node's SilentNodeReport. */
 export const createSilentNodeReportWriter = (options: SpeakerReportsOptions) =>
-  createReportWriter(silentNodeCollection(options.namespace), specOf, options, { isUrgent: true })
+  createSpeakerReportWriter(silentNodeCollection(options.namespace), specOf, options, { isUrgent: true })
 
 function specOf({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {
   const sinceMs = Math.max(0, nowMs - wallMs)

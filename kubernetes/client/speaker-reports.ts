@@ -6,19 +6,19 @@ import type { Collection } from "./collections.ts"
 import { sendHedged } from "./hedge.ts"
 import type { JsonObject } from "./json.ts"
 import type { ClientLog } from "./log.ts"
-import type { OwnPod } from "./own-pod.ts"
+import type { PodOwnerLookup } from "./own-pod.ts"
 import type { ClientClock } from "./time.ts"
 
 export interface SpeakerReportsOptions {
   readonly cluster: Cluster
   readonly namespace: string
-  readonly ownPod: OwnPod
+  readonly ownPod: PodOwnerLookup
   readonly log: ClientLog
   readonly time: ClientClock
 }
 
 /** Creates a writer for a report object that is named after this node. With `isUrgent`, a hanging write is repeated. */
-export function createReportWriter<Report extends { readonly nodeName: string }>(
+export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
   { path, resource, apiVersion, kind }: Collection,
   specOf: (report: Report, wallMs: number) => JsonObject,
   { cluster, namespace, ownPod, log, time }: SpeakerReportsOptions,

@@ -25,7 +25,7 @@ export function createStatusWriter(
     if ("kind" in current) return current
     if (getUid(current.object) !== wanted.uid) return { kind: "gone" }
     if (getResourceVersion(current.object) !== wanted.resourceVersion) return { kind: "conflict" }
-    return put(wanted.key, withStatus(current.object, wanted, time.wallMs()))
+    return put(wanted.key, withServiceStatus(current.object, wanted, time.wallMs()))
   }
 
   async function put(key: ServiceKey, body: JsonObject): Promise<WriteOutcome> {
@@ -99,7 +99,7 @@ const changedStatus = (service: JsonObject, change: JsonObject): JsonObject => (
 })
 
 /** Returns the Service with the desired status. Ingress entries that stay keep their other fields, such as `ipMode`. */
-export function withStatus(service: JsonObject, wanted: ServiceStatusWrite, wallMs: number): JsonObject {
+export function withServiceStatus(service: JsonObject, wanted: ServiceStatusWrite, wallMs: number): JsonObject {
   const { ingress, annotations, conditions } = wanted
   const same = (ip: string) => parseIp(ip) ?? ip
   const entries = asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).filter(isObject)

@@ -5,7 +5,7 @@ import type { InformerConnection, Informer } from "./informer.ts"
 import type { ClientClock } from "./time.ts"
 
 /** A stream of notifications: the current state on subscription, then every change. */
-export interface Topic {
+export interface WatchTopic {
   ready(): boolean
   connections(): readonly InformerConnection[]
   /** Returns notifications that replay the current state. */
@@ -26,8 +26,8 @@ export interface TopicListener {
 export function createObjectTopic<T>(
   informer: Informer<T>,
   toNotification: (key: string, value: T | undefined) => TopicNotification,
-): Topic {
-  const topic: Topic = {
+): WatchTopic {
+  const topic: WatchTopic = {
     ready: () => informer.listed,
     connections: () => [informer.connection],
     now: () => informer.values.entries().map(([key, value]) => toNotification(key, value)),
@@ -45,13 +45,13 @@ export function createObjectTopic<T>(
  * Creates a topic that merges the EndpointSlices of each Service. With `services`, it covers only the Services in that
  * informer.
  */
-export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, services?: Informer<unknown>): Topic {
+export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, services?: Informer<unknown>): WatchTopic {
   const slicesOf = new Map<ServiceKey, Set<string>>()
   const serviceOf = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
   /** Services whose endpoints were delivered. Their changes are delivered until the last slice is deleted. */
   const published = new Set<ServiceKey>()
-  const topic: Topic = {
+  const topic: WatchTopic = {
     ready: () => informer.listed,
     connections: () => [informer.connection],
     now: () => published.values().map(toNotification),
@@ -114,15 +114,15 @@ export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, ser
 const burstMs = 25
 
 /** Creates a debounced topic that delivers a full snapshot, once all informers are listed. */
-export function createWholeSetTopic(
+export function createSnapshotTopic(
   informers: readonly Informer<unknown>[],
   toNotification: () => TopicNotification,
   time: ClientClock,
-): Topic {
+): WatchTopic {
   let latest: TopicNotification | undefined
   let cancel: (() => void) | undefined
   const complete = () => informers.every((informer) => informer.listed)
-  const topic: Topic = {
+  const topic: WatchTopic = {
     ready: () => latest !== undefined,
     connections: () => informers.map((informer) => informer.connection),
     now: () => (latest === undefined ? [] : [latest]),
@@ -153,12 +153,12 @@ export function createWholeSetTopic(
   return topic
 }
 
-function notifyAll(topic: Topic, notification: TopicNotification): void {
+function notifyAll(topic: WatchTopic, notification: TopicNotification): void {
   for (const listener of topic.listeners) listener.notify(notification)
 }
-function readyAll(topic: Topic): void {
+function readyAll(topic: WatchTopic): void {
   for (const listener of topic.listeners) listener.ready()
 }
-function connectionAll(topic: Topic): void {
+function connectionAll(topic: WatchTopic): void {
   for (const listener of topic.listeners) listener.connection()
 }

@@ -1,13 +1,13 @@
 import type { ClusterHandlers } from "../../config/cluster-api.ts"
 import type { ClientLog } from "./log.ts"
-import type { TopicNotification, Topic } from "./topics.ts"
+import type { TopicNotification, WatchTopic } from "./topics.ts"
 
 /**
  * Subscribes to topics: delivers the current state, then `synced`, then every change. No handler is called
  * synchronously, or after `stop`.
  */
-export function joinTopics(
-  topics: readonly Topic[],
+export function subscribeToTopics(
+  topics: readonly WatchTopic[],
   on: ClusterHandlers,
   server: string,
   log: ClientLog,

@@ -1,7 +1,7 @@
 import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import { describeHistoryEntry, formatEntrySource } from "../../actors/history/describe.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { formatList, pluralize } from "../../diagnosis/words.ts"
+import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { TimelineEvent } from "./view-model.ts"
 
 /** Entries of the same kind within this time are one event. */

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Check, summarizeChecks } from "../../diagnosis/summary.ts"
-import { formatList, pluralize } from "../../diagnosis/words.ts"
+import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { Health, HealthItem, NodeModel, ViewModel } from "./view-model.ts"
 
 export interface HealthInput extends Pick<ViewModel, "nodes" | "services" | "routers" | "sessions"> {

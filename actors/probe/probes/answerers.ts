@@ -12,7 +12,7 @@ import {
   roundMs,
   combineProbeResults,
 } from "../context.ts"
-import { type NeighborResolver, openResolver, findSourceAddress, type SentRequest } from "../resolver.ts"
+import { type NeighborResolver, openNeighborResolver, findSourceAddress, type SentRequest } from "../resolver.ts"
 import { findLeaderAddress, selectProbeLinks } from "../segments.ts"
 
 /** Linux delays a proxy ARP reply to a broadcast by up to 800 ms (`proxy_delay`). */
@@ -41,7 +41,7 @@ async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly Res
     .flatMap((address) =>
       selectProbeLinks(address, context.links, leader).map(
         async (link): Promise<ProbeResult<ResolutionObservation>> => {
-          const opened = openResolver(link, getIpFamily(address), context)
+          const opened = openNeighborResolver(link, getIpFamily(address), context)
           if (!opened.ok) return toProbeSystemError(opened.error)
           try {
             return toProbeSuccess(await probeLink(link, address, opened.value, context))

@@ -3,7 +3,7 @@ import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import { probePorts } from "../handshakes.ts"
 import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
-import { openResolver, findSourceAddress } from "../resolver.ts"
+import { openNeighborResolver, findSourceAddress } from "../resolver.ts"
 import { resolveNextHopMac, findRouterPath, selectSourceAddress } from "../router-path.ts"
 import { probeAddressResolution } from "./answerers.ts"
 
@@ -77,7 +77,7 @@ export const probePortsWithRetry: typeof probePorts = async (link, target, conte
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
-  const opened = openResolver(link, "ipv4", context)
+  const opened = openNeighborResolver(link, "ipv4", context)
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probePorts(link, target, context)
   if (!("observation" in retried)) return retried

@@ -4,7 +4,7 @@ import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { findMisplacedResource } from "../../misplaced.ts"
-import { formatList } from "../../words.ts"
+import { formatList } from "../../text.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listBgpReasons } from "./reasons.ts"
 

@@ -3,7 +3,7 @@ import { describeServiceReason, type ServiceVerdict } from "../../../decisions/a
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { findMisplacedResource } from "../../misplaced.ts"
-import { pluralize, deduplicate } from "../../words.ts"
+import { pluralize, deduplicate } from "../../text.ts"
 import { explainNoBgp } from "./bgp.ts"
 import { explainMissingInterface, explainNoLayer2 } from "./layer2.ts"
 

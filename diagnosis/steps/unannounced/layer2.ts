@@ -2,7 +2,7 @@ import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/anno
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { formatList } from "../../words.ts"
+import { formatList } from "../../text.ts"
 import { describeMissingInterface } from "../interfaces.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2Reasons } from "./reasons.ts"

@@ -2,7 +2,7 @@ import { describeExclusion, type ExclusionReason } from "../../../decisions/anno
 import { canServe, hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
 import type { DiagnosisCause, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { formatList, deduplicate, conjugate } from "../../words.ts"
+import { formatList, deduplicate, conjugate } from "../../text.ts"
 
 const key = (evidence: ExclusionReason): string => (typeof evidence === "string" ? evidence : evidence.kind)
 

@@ -13,9 +13,9 @@ import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequi
 import { requires } from "../../support/requires.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
-import { findMissingRequirements } from "../../../dev-cluster/needs.ts"
+import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
 import { startPrometheus } from "./prometheus.ts"
-import { type PollingClient, hasReusedPort, startPollingClient } from "../../../dev-cluster/steady-client.ts"
+import { type PollingClient, hasReusedPort, startPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
   addClusterService,
   buildDemoDeployment,

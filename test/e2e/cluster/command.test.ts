@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { until } from "../../../lab/wait.ts"
 import { leftovers } from "../../support/lab/support.ts"
-import { findMissingRequirements } from "../../../dev-cluster/needs.ts"
+import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 

@@ -9,8 +9,8 @@ import { until } from "../../../lab/wait.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
-import { findMissingRequirements } from "../../../dev-cluster/needs.ts"
-import { startPollingClient } from "../../../dev-cluster/steady-client.ts"
+import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
+import { startPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
   addClusterService,
   buildDemoDeployment,

@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os"
 import ava from "ava"
-import { createPollLoop } from "../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../io/poll-loop.ts"
 import { createDatagramPort } from "../../../io/udp-socket.ts"
 import type { DatagramMetadata, DatagramPort, DatagramSocket, Endpoint } from "../../../supervision/environment.ts"
 import { linux } from "../../support/prerequisites.ts"

@@ -2,7 +2,7 @@
 // INTERFACE ADDRESS EVERY_MS`, in the client's network namespace. Times are CLOCK_MONOTONIC, which all processes of a machine
 // share.
 import { createPacketPort } from "../../../io/packet-port.ts"
-import { createPollLoop } from "../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../io/poll-loop.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { parseIp } from "../../../protocols/ip.ts"

@@ -1,6 +1,11 @@
 // Each row adds evidence that keeps a node from being declared dead.
 import test from "ava"
-import { decideNodeState, type NodeEvidence, type NodeReason, formatNodeReason } from "../../../decisions/dead-node.ts"
+import {
+  decideNodeState,
+  type DeadNodeEvidence,
+  type DeadNodeReason,
+  describeDeadNodeReason,
+} from "../../../decisions/dead-node.ts"
 import type { NodeSilence } from "../../../cluster/node-watch/watch.ts"
 
 const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): NodeSilence => ({
@@ -10,7 +15,7 @@ const report = (silent: Readonly<Record<string, number>>, ...answered: readonly 
 const fine = { notReady: false, cordoned: false }
 const nodes = new Map(["alpha", "bravo", "charlie", "delta", "echo", "foxtrot"].map((name) => [name, fine]))
 /** delta is dead, and two speakers report it. */
-const evidence: NodeEvidence = {
+const evidence: DeadNodeEvidence = {
   node: "delta",
   reports: new Map([
     ["alpha", report({ delta: 300 }, "bravo", "charlie")],
@@ -27,7 +32,7 @@ const evidence: NodeEvidence = {
 const with_ = (name: string, is: Partial<typeof fine>) => new Map([...nodes, [name, { ...fine, ...is }]])
 const reports = (...all: readonly (readonly [string, NodeSilence])[]) => new Map(all)
 
-type Row = readonly [string, Partial<NodeEvidence>, NodeReason["rule"] | "dead"]
+type Row = readonly [string, Partial<DeadNodeEvidence>, DeadNodeReason["rule"] | "dead"]
 const rows: readonly Row[] = [
   ["two speakers agree", {}, "dead"],
   ["one speaker alone", { reports: reports(["alpha", report({ delta: 300 }, "bravo")]) }, "single-report"],
@@ -68,6 +73,6 @@ for (const [name, change, expected] of rows) {
   test(name, (t) => {
     const { decision, reasons } = decideNodeState({ ...evidence, ...change })
     t.is(decision === "dead" ? "dead" : reasons.at(-1)?.rule, expected)
-    for (const reason of reasons) t.notRegex(formatNodeReason(reason), /undefined|NaN|Infinity/)
+    for (const reason of reasons) t.notRegex(describeDeadNodeReason(reason), /undefined|NaN|Infinity/)
   })
 }

@@ -4,7 +4,7 @@ import { combineAttempts } from "../../../diagnosis/attempts.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
 import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import { diagnose } from "../../../diagnosis/judge.ts"
+import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
 import type {
   ObservationByProbe,

@@ -3,7 +3,7 @@ import { type ClusterState, buildDiagnosisIndex } from "../../../admin/diagnose/
 import { describeDiagnoses, describeDiagnosis } from "../../../admin/diagnose/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import { diagnose } from "../../../diagnosis/judge.ts"
+import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import {
   endpoints,

@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url"
 import { isMainThread, Worker } from "node:worker_threads"
 import { usePermittedCapabilities } from "../../../../io/capabilities.ts"
 import { createPacketPort } from "../../../../io/packet-port.ts"
-import { createPollLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 // Runs bundled in the image, and checks whether a worker thread may open a packet socket.
 if (isMainThread) {

@@ -1,7 +1,7 @@
 // A worker that opens packet sockets, joins a group and reports that. It closes nothing, because the test terminates it.
 import { parentPort, workerData } from "node:worker_threads"
 import { createPacketPort } from "../../../../io/packet-port.ts"
-import { createPollLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 const { descriptors, interfaceIndex } = workerData as { descriptors: SharedArrayBuffer; interfaceIndex: number }
 const port = createPacketPort(createPollLoop(descriptors))

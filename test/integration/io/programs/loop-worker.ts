@@ -1,6 +1,6 @@
 // A worker thread with a raw loop, for tests of the loop. It replies to each message with its observations.
 import { parentPort } from "node:worker_threads"
-import { createPollLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 export type LoopCommand =
   | { readonly kind: "echo" }

@@ -4,7 +4,7 @@ import fs from "node:fs"
 import { isDeepStrictEqual } from "node:util"
 import type { SyscallResult } from "../../../../io/outcome.ts"
 import { createPacketPort } from "../../../../io/packet-port.ts"
-import { createPollLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 const ip = (...commands: readonly string[]) => execFileSync("ip", ["-batch", "-"], { input: commands.join("\n") })
 

@@ -7,7 +7,7 @@ import { DescriptorTable, createDescriptorTable } from "../../../../io/descripto
 import { errno, socketLevel } from "../../../../io/linux.ts"
 import { assembleBpf } from "../../../../io/packet-filters.ts"
 import { openPacketSocket } from "../../../../io/packet-socket.ts"
-import type { PollLoop } from "../../../../io/raw-loop.ts"
+import type { PollLoop } from "../../../../io/poll-loop.ts"
 import { getBufferAddress } from "../../../../io/system-calls.ts"
 
 const setsockopt = process.arch === "x64" ? 54 : 208

@@ -1,7 +1,7 @@
 // Runs a packet port on the main thread. Commands and events are JSON lines.
 import { createInterface } from "node:readline"
 import { createPacketPort } from "../../../../io/packet-port.ts"
-import { createPollLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 import type { PacketFilter, PacketPort, PacketSocket } from "../../../../supervision/environment.ts"
 
 export type PortCommand =

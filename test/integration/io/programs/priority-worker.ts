@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from "node:fs"
 import { parentPort, workerData } from "node:worker_threads"
 import { ThreadPriority, type PriorityChange } from "../../../../io/priority.ts"
-import { createPollLoop } from "../../../../io/raw-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 /** Field 41 of proc_pid_stat(5); the name in field 2 may hold anything but ends with the last parenthesis. */
 function policy(thread: string): number {

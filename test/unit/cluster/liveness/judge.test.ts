@@ -1,5 +1,5 @@
 import test from "ava"
-import { type SilenceEvidence, classifySilence } from "../../../../cluster/liveness/judge.ts"
+import { type SilenceEvidence, classifySilence } from "../../../../cluster/liveness/silence.ts"
 
 const gone: SilenceEvidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
 

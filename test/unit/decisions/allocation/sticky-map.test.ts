@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { TombstoneMap } from "../../../../decisions/allocation/sticky-map.ts"
+import { TombstoneMap } from "../../../../decisions/allocation/tombstone-map.ts"
 
 const key = fc.oneof(fc.constantFrom("a", "b"), fc.nat({ max: 300 }).map(String))
 const step = fc.oneof(

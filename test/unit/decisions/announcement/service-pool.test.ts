@@ -5,7 +5,7 @@ import { decideService } from "../../../../decisions/announcement/service.ts"
 import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
 import { l2Named, nothing, poolNamed } from "../../../support/configuration.ts"
 import { findServicePool } from "../../../../decisions/announcement/service-pool.ts"
-import { usesProtocol } from "../../../../diagnosis/words.ts"
+import { usesProtocol } from "../../../../diagnosis/text.ts"
 
 const names = ["alpha", "bravo", "charlie"]
 const pair = ["192.0.2.10", "2001:db8::5"]

@@ -3,7 +3,7 @@ import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
-import { withStatus } from "../../../../kubernetes/client/status-write.ts"
+import { withServiceStatus } from "../../../../kubernetes/client/status-write.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import {
   connectTo,
@@ -137,7 +137,7 @@ test("without a watch the Service is read first", async (t) => {
 test("the same address in another spelling is the same entry", (t) => {
   const service = { status: { loadBalancer: { ingress: [{ ip: "FD00::0001", ipMode: "Proxy" }] } } }
   const write = { key: "shop/web", uid: "", resourceVersion: "", ingress: ["fd00::1"], annotations: {} }
-  t.like(withStatus(service, write, 0), {
+  t.like(withServiceStatus(service, write, 0), {
     status: { loadBalancer: { ingress: [{ ip: "FD00::0001", ipMode: "Proxy" }] } },
   })
 })
@@ -154,22 +154,25 @@ test("conditions are added and removed beside foreign ones, and lastTransitionTi
       conditions,
     })
   const none = { status: "False", reason: "PoolExhausted", message: "no free address in pool blue" } as const
-  const first = withStatus({ status: { conditions: [theirs] } }, write({ "troupe.dev/allocated": none }), 0)
+  const first = withServiceStatus({ status: { conditions: [theirs] } }, write({ "troupe.dev/allocated": none }), 0)
   const allocated = { type: "troupe.dev/allocated", ...none, lastTransitionTime: "1970-01-01T00:00:00Z" }
   t.deepEqual(first["status"], { loadBalancer: {}, conditions: [theirs, allocated] })
 
   const reworded = { ...none, message: "no free address in any pool" }
-  const second = withStatus(first, write({ "troupe.dev/allocated": reworded }), 60_000)
+  const second = withServiceStatus(first, write({ "troupe.dev/allocated": reworded }), 60_000)
   t.deepEqual(second["status"], { loadBalancer: {}, conditions: [theirs, { ...allocated, ...reworded }] })
 
   const found = { status: "True", reason: "Allocated", message: "" } as const
-  const third = withStatus(second, write({ "troupe.dev/allocated": found }), 60_000)
+  const third = withServiceStatus(second, write({ "troupe.dev/allocated": found }), 60_000)
   t.like(third, { status: { conditions: [theirs, { ...found, lastTransitionTime: "1970-01-01T00:01:00Z" }] } })
-  t.deepEqual(withStatus(third, write({ "troupe.dev/allocated": undefined }), 0)["status"], {
+  t.deepEqual(withServiceStatus(third, write({ "troupe.dev/allocated": undefined }), 0)["status"], {
     loadBalancer: {},
     conditions: [theirs],
   })
-  t.deepEqual(withStatus(third, write(undefined), 0)["status"], { ...getObjectAt(third, "status"), loadBalancer: {} })
+  t.deepEqual(withServiceStatus(third, write(undefined), 0)["status"], {
+    ...getObjectAt(third, "status"),
+    loadBalancer: {},
+  })
 })
 
 test("if the watch overtakes a write's response, the next write uses the watched version", async (t) => {

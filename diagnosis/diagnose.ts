@@ -9,7 +9,7 @@ import {
   type StepName,
   stepNames,
 } from "./diagnosis.ts"
-import { formatSummaryLine } from "./first-line.ts"
+import { formatSummaryLine } from "./summary-line.ts"
 import { checkFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { planProbes, type ProbePlan } from "./plan.ts"
@@ -17,13 +17,13 @@ import { isInapplicable, getObservation, unknownCheck } from "./checks.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
-import { checkResolution, checkSpeakerReports } from "./steps/found.ts"
+import { checkResolution, checkSpeakerReports } from "./steps/resolution.ts"
 import { checkIngress, checkSourceRanges } from "./steps/ingress.ts"
 import { checkReturnPath } from "./steps/return-path.ts"
 import { checkRoutes } from "./steps/routes.ts"
 import { summarizeChecks, type CheckSummary } from "./summary.ts"
 import { collectWarnings } from "./warnings.ts"
-import { listServiceAddresses, formatList, pluralize, formatPorts, deduplicate, conjugate } from "./words.ts"
+import { listServiceAddresses, formatList, pluralize, formatPorts, deduplicate, conjugate } from "./text.ts"
 
 type StepCheck = ServiceCheck & { readonly step: StepName }
 

@@ -25,7 +25,7 @@ export interface IssuedCertificates {
  * Issues a CA and a server certificate for `dnsName` in a child process.
  * @throws {Error} if that process fails.
  */
-export async function orderCertificates(dnsName: string, nowMs: number): Promise<Certificates> {
+export async function issueCertificatesInSubprocess(dnsName: string, nowMs: number): Promise<Certificates> {
   const { ca, server } = await runIssuer({ kind: "ca-and-server", dnsName, nowMs })
   if (ca === undefined) throw new Error("no CA was issued")
   return { ca: secret(ca), server: secret(server) }
@@ -35,7 +35,11 @@ export async function orderCertificates(dnsName: string, nowMs: number): Promise
  * Issues a server certificate from an existing CA in a child process.
  * @throws {Error} if that process fails.
  */
-export async function orderServerCertificate(ca: KeyPair, dnsName: string, nowMs: number): Promise<KeyPair> {
+export async function issueServerCertificateInSubprocess(
+  ca: KeyPair,
+  dnsName: string,
+  nowMs: number,
+): Promise<KeyPair> {
   const plain = { cert: ca.cert, key: ca.key.reveal() }
   return secret((await runIssuer({ kind: "server", ca: plain, dnsName, nowMs })).server)
 }
@@ -44,7 +48,7 @@ export async function orderServerCertificate(ca: KeyPair, dnsName: string, nowMs
  * Issues a self-signed certificate in a child process.
  * @throws {Error} if that process fails.
  */
-export async function orderSelfSigned(nowMs: number): Promise<KeyPair> {
+export async function issueSelfSignedInSubprocess(nowMs: number): Promise<KeyPair> {
   return secret((await runIssuer({ kind: "self-signed", nowMs })).server)
 }
 
@@ -55,7 +59,7 @@ const timeoutMs = 60_000
 const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta.url)}`, import.meta.url))
 
 /** Uses a child process, because the X.509 library blocks for 0.25 s while loading, keeps 45 MB, and is rarely needed. */
-async function runIssuer(order: CertificateRequest): Promise<IssuedCertificates> {
+async function runIssuer(request: CertificateRequest): Promise<IssuedCertificates> {
   const child = spawn(process.execPath, [program], { stdio: ["pipe", "pipe", "ignore"], timeout: timeoutMs })
   const ended = new Promise<number | null>((resolve, reject) => {
     child.once("error", reject)
@@ -63,7 +67,7 @@ async function runIssuer(order: CertificateRequest): Promise<IssuedCertificates>
   })
   // The request goes to standard input, because it can contain a key and arguments are visible to all local users.
   child.stdin.on("error", () => undefined)
-  child.stdin.end(JSON.stringify(order))
+  child.stdin.end(JSON.stringify(request))
   const [answer, code] = await Promise.all([text(child.stdout), ended])
   if (code !== 0) throw new Error(`no certificate was issued (exit code ${code})`)
   return JSON.parse(answer) as IssuedCertificates
