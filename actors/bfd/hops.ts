@@ -3,20 +3,21 @@ import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { DesiredBfdSession } from "./messages.ts"
 
+type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses">
+
 /**
- * Selects single-hop (RFC 5881) if the peer is in a connected subnet, and multihop (RFC 5883) otherwise, as FRR does
- * for iBGP. Changes nothing without `multihopOffLink` or `links`.
+ * Selects single-hop (RFC 5881) if the peer is in a connected subnet of its VRF, and multihop (RFC 5883) otherwise, as
+ * FRR does for iBGP. Changes nothing without `multihopOffLink` or `links`.
  */
-export function selectHopMode(
-  desired: DesiredBfdSession,
-  links: readonly Pick<NetworkInterface, "addresses">[] | undefined,
-): DesiredBfdSession {
+export function selectHopMode(desired: DesiredBfdSession, links: readonly Link[] | undefined): DesiredBfdSession {
   if (desired.multihopOffLink !== true || links === undefined) return desired
-  const multihop = desired.interface === undefined && !isOnLink(links, desired.peer)
+  const names = new Map<number | undefined, string>(links.map(({ index, name }) => [index, name]))
+  const inVrf = links.filter(({ masterIndex }) => names.get(masterIndex) === desired.vrf)
+  const multihop = desired.interface === undefined && !isOnLink(inVrf, desired.peer)
   return multihop === desired.multihop ? desired : { ...desired, multihop }
 }
 
-function isOnLink(links: readonly Pick<NetworkInterface, "addresses">[], peer: string): boolean {
+function isOnLink(links: readonly Link[], peer: string): boolean {
   const ip = parseIp(peer)
   if (ip === undefined) return true
   return links.some(({ addresses }) =>

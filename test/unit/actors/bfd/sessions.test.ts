@@ -162,8 +162,10 @@ test("one session has one key, however its addresses are written", (t) => {
 })
 
 const links = [
-  { addresses: [{ address: "192.0.2.2", prefixLength: 24, tentative: false }] },
-  { addresses: [{ address: "2001:db8::2", prefixLength: 64, tentative: false }] },
+  { name: "eth0", index: 2, addresses: [{ address: "192.0.2.2", prefixLength: 24, tentative: false }] },
+  { name: "eth1", index: 3, addresses: [{ address: "2001:db8::2", prefixLength: 64, tentative: false }] },
+  { name: "eth2", index: 4, masterIndex: 5, addresses: [{ address: "10.0.0.2", prefixLength: 24, tentative: false }] },
+  { name: "red", index: 5, addresses: [] },
 ]
 const hopRows: readonly (readonly [
   what: string,
@@ -176,6 +178,9 @@ const hopRows: readonly (readonly [
   ["IPv6, on a link", { multihopOffLink: true, peer: "2001:db8::9", multihop: true }, links, false],
   ["IPv6, on no link", { multihopOffLink: true, peer: "2001:db8:1::9" }, links, true],
   ["through an interface: one", { multihopOffLink: true, peer: "fe80::1", interface: "eth0" }, links, false],
+  ["on a link of the peer's VRF", { multihopOffLink: true, peer: "10.0.0.1", vrf: "red" }, links, false],
+  ["in a VRF, with the subnet only outside it", { multihopOffLink: true, vrf: "red" }, links, true],
+  ["outside a VRF, with the subnet only inside it", { multihopOffLink: true, peer: "10.0.0.1" }, links, true],
   ["links not known: as it was", { multihopOffLink: true, peer: "198.51.100.1" }, undefined, false],
   ["an external off-link peer is as configured", { peer: "198.51.100.1" }, links, false],
   ["multihop is configured for an on-link peer", { multihop: true }, links, true],
