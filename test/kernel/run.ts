@@ -16,6 +16,7 @@ const defaultRuns = [
     "test/integration/actors/layer2/layer2.test.ts",
     "test/integration/actors/session/transport.test.ts",
     "test/integration/actors/speaker/bfd-peers.test.ts",
+    "test/integration/differential/frr-mode.test.ts",
   ],
 ]
 const packageByProgram = {
@@ -57,6 +58,8 @@ function guestScript(kernel: string, runs: readonly (readonly string[])[]): stri
   return [
     `export HOME=/root CI=true TERM=xterm PATH=${quote(path.dirname(process.execPath))}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`,
     "stty -onlcr <&1",
+    // FRR rejects the default host name, "(none)".
+    "busybox hostname guest",
     "mkdir -p /lib/modules",
     `mount --bind ${quote(`${kernel}/lib/modules`)} /lib/modules`,
     "uname -sr",

@@ -3,9 +3,9 @@ import { setTimeout } from "node:timers/promises"
 import ava from "ava"
 import { specSchemas } from "../../../config/resources/specs.ts"
 import { getObjectAt } from "../../../kubernetes/client/json.ts"
-import { frrSidecar } from "../../support/prerequisites.ts"
+import { frrSidecar, vrfDevices } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
-import { generateCases, type PeerCase } from "./generate.ts"
+import { generateCases, type PeerCase, usesVrfs } from "./generate.ts"
 import { knownDifferences } from "./known-differences.ts"
 import { type NeighborView, readRouter } from "./router.ts"
 import { Testbed } from "./testbed.ts"
@@ -13,13 +13,12 @@ import { Testbed } from "./testbed.ts"
 // Sends the same generated configuration through the built-in speaker and through FRR mode, and compares what the router
 // sees. TROUPE_TEST_SEEDS=3,4 selects other configurations.
 
-const seeds = (process.env["TROUPE_TEST_SEEDS"] ?? "1,2").split(",").map(Number)
-const test = requires(frrSidecar)
+const seeds = (process.env["TROUPE_TEST_SEEDS"] ?? "1,2,101").split(",").map(Number)
 const convergenceMs = 60_000
 const pollMs = 500
 
-ava("the generated configurations set every field except vrf, which needs a kernel with VRF devices", (t) => {
-  const cases = generateCases(1)
+ava("the generated configurations set every field", (t) => {
+  const cases = generateCases(101)
   const unsetFields = (schema: unknown, objects: readonly unknown[]) =>
     Object.keys(getObjectAt(schema, "properties")).filter(
       (field) => !objects.some((spec) => field in getObjectAt(spec)),
@@ -29,7 +28,7 @@ ava("the generated configurations set every field except vrf, which needs a kern
       specSchemas.BGPPeer,
       cases.map(({ peer }) => peer),
     ),
-    ["vrf"],
+    [],
   )
   t.deepEqual(
     unsetFields(
@@ -68,8 +67,9 @@ const isDown: Expectation = (view, { peer }) =>
   view["bfd.status"] !== "up" &&
   (view["prefixes"] !== "") === peer.enableGracefulRestart
 
-for (const seed of seeds)
-  test(`seed ${seed}: the router sees the same before, during and after a restart`, async (t) => {
+for (const seed of seeds) {
+  const test = usesVrfs(seed) ? requires(frrSidecar, vrfDevices).serial : requires(frrSidecar)
+  test(`seed ${seed}${usesVrfs(seed) ? " with VRFs" : ""}: the router sees the same before, during and after a restart`, async (t) => {
     t.timeout(6 * convergenceMs)
     const cases = generateCases(seed)
     const frrTestbed = new Testbed("frr", seed)
@@ -100,6 +100,7 @@ for (const seed of seeds)
     await onBoth((testbed) => testbed.startPod())
     await converge(isUp)
   })
+}
 
 function compare(
   peerCase: PeerCase,

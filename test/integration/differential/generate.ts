@@ -20,6 +20,8 @@ export interface PeerCase {
 export const nodeAsn = 64_512
 /** Even seeds give iBGP sessions, and odd seeds eBGP sessions. */
 export const routerAsnFor = (seed: number): number => (seed % 2 === 0 ? nodeAsn : 64_600)
+/** Seeds above 100 put most of the node's links into VRFs. */
+export const usesVrfs = (seed: number): boolean => seed > 100
 export const routerPort = 1790
 const peerCount = 12
 const selecting = (value: string) => [{ matchLabels: { group: value } }]
@@ -69,6 +71,7 @@ export function generateCases(seed: number): readonly PeerCase[] {
       dualStackAddressFamily: draw(`dual stack ${transport}`, true, undefined),
       disableMP: draw("disableMP", true, undefined),
       nodeSelectors: draw("peer nodes", selecting("a"), undefined),
+      vrf: usesVrfs(seed) ? draw(`vrf ${transport}`, "red", "red", "blue", undefined) : undefined,
     })
     const drawProfile = (): BFDProfileSpec =>
       omitUndefined({

@@ -105,6 +105,10 @@ export class Testbed {
       "node",
       cases.map(({ name }) => `link add ${name} type veth peer name ${name} netns ${this.#namespace("router")}`),
     )
+    for (const [position, vrf] of [...new Set(cases.flatMap(({ peer }) => peer.vrf ?? []))].entries()) {
+      const ports = cases.filter(({ peer }) => peer.vrf === vrf).map(({ name }) => `link set ${name} master ${vrf}`)
+      run("node", [`link add ${vrf} up type vrf table ${100 + position}`, ...ports])
+    }
     for (const [position, side] of sides.entries()) {
       const host = position + 1
       const links = cases.flatMap(({ name, index, peer }) => [

@@ -1,7 +1,9 @@
 # Reads programs, libraries and kernel modules into the guest's memory before a test starts.
 # The guest's clock leaps while it waits for a file of the host, which would trip the tests' timeouts.
 modprobe -a veth bridge bonding 8021q macvlan vrf dummy sch_netem nf_tables nft_meta_bridge
-for name in node ip tc nft ping curl arping ndisc6 tcpdump bird birdc timeout sysctl unshare; do
+for name in node ip tc nft ping curl arping ndisc6 tcpdump bird birdc timeout sysctl unshare \
+  vtysh /usr/lib/frr/zebra /usr/lib/frr/bgpd /usr/lib/frr/bfdd python3 awk sed chown date chrt mount; do
   program=$(command -v $name) && echo "$program" && ldd "$program" | grep -o '/[^ ]*'
 done | sort -u | xargs cat >/dev/null
-cd node_modules && find @koromix koffi nact ip-bigint pure-rand re2js -type f \( -name '*js' -o -name '*.json' -o -name '*.node' \) -exec cat {} + >/dev/null
+[ ! -e /usr/lib/frr/frr-reload.py ] || python3 /usr/lib/frr/frr-reload.py --help >/dev/null
+cd node_modules && find @koromix koffi nact denque ip-bigint cidr-regex pure-rand re2js yaml/dist yaml/package.json @marcbachmann -type f \( -name '*js' -o -name '*.json' -o -name '*.node' \) -exec cat {} + >/dev/null
