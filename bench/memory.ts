@@ -1,31 +1,25 @@
 // The working set of speakers and controllers in a real cluster of three nodes, from the kubelet metric that `kubectl top` shows.
 // Needs what `npm run cluster` needs. Each run starts new Pods, and reads their working set after `--seconds`.
 //
-//   node bin/with-node.mjs bench/memory.ts [--runs 5] [--seconds 90] [--services 1]
-//     --bgp                  adds a BGP peer to layer 2
-//     --metallb DIRECTORY    afterwards runs MetalLB's static programs `controller` and `speaker` in the same chart
-import fs from "node:fs"
-import path from "node:path"
+//   node bin/with-node.mjs bench/memory.ts [--runs 5] [--seconds 90] [--services 1] [--bgp]
+//
+// `scale.ts --only memory --metallb DIRECTORY` compares the working set with MetalLB's.
 import { setTimeout } from "node:timers/promises"
-import { buildLayerTar } from "../deploy/image/layer.ts"
-import { platforms } from "../deploy/image/image.ts"
-import { writeArchive } from "../deploy/image/oci.ts"
 import type { LabObject } from "../lab/kube.ts"
 import { buildLabConfiguration, buildLayer2Pool, buildService, systemNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { until } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../dev-cluster/demo.ts"
-import { findInitProcess } from "../dev-cluster/node.ts"
 import { addClusterService, buildDemoDeployment, installTroupe, waitForSpeakers } from "../dev-cluster/troupe.ts"
 import { describeMachine, formatMedianAndRange, printTable } from "./bgp/statistics.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 import { onCluster } from "./support/cluster.ts"
 
-const options = parseBenchOptions({ runs: 5, seconds: 90, services: 1, bgp: false, metallb: "" })
+const options = parseBenchOptions({ runs: 5, seconds: 90, services: 1, bgp: false })
 const inSystem = `--namespace=${systemNamespace}`
 const controllers = "deployment/metallb-controller"
-/** Working sets in MiB, by program and role. */
+/** Working sets in MiB, by role. */
 const results = new Map<string, number[]>()
 
 /** Returns the working set of each running container of the release. */
@@ -44,17 +38,16 @@ async function readWorkingSets(cluster: DevCluster) {
     .filter(({ pod }) => running.includes(`pod/${pod}`))
 }
 
-async function measure(cluster: DevCluster, program: "Troupe" | "MetalLB", ip: string): Promise<void> {
+async function measure(cluster: DevCluster, ip: string): Promise<void> {
   for (let run = 0; run < options.runs; run++) {
     await cluster.kubectl([inSystem, "delete", "pods", "--all"], { timeoutMs: 120_000 })
     await waitForSpeakers(cluster)
     await cluster.kubectl([inSystem, "rollout", "status", controllers], { timeoutMs: 120_000 })
     await Promise.all([waitForAllBackends(cluster, ip), setTimeout(options.seconds * 1000)])
     const lease = [inSystem, "get", "lease", "troupe-controller", "--output=jsonpath={.spec.holderIdentity}"]
-    const holder = program === "Troupe" ? await cluster.kubectl(lease) : undefined
+    const holder = await cluster.kubectl(lease)
     for (const { role, pod, mib } of await readWorkingSets(cluster)) {
-      const isStandby = role === "controller" && holder?.startsWith(pod) === false
-      const row = `${program} ${isStandby ? "standby " : ""}${role}`
+      const row = role === "controller" && !holder.startsWith(pod) ? "standby controller" : role
       results.set(row, [...(results.get(row) ?? []), mib])
       console.log(`${row}: ${mib.toFixed(1)} MiB`)
     }
@@ -72,51 +65,13 @@ async function addManyServices(cluster: DevCluster, count: number): Promise<void
   })
 }
 
-/** The same chart with MetalLB's programs in the image: the speaker runs as root, and there is one controller. */
-async function installMetalLB(cluster: DevCluster, directory: string): Promise<void> {
-  const platform = platforms.find(({ architecture }) => (architecture === "arm64") === (process.arch === "arm64"))
-  if (platform === undefined) throw new Error(`there is no image for ${process.arch}`)
-  const program = (name: string) => ({
-    path: name,
-    content: fs.readFileSync(path.join(directory, name)),
-    executable: true,
-  })
-  const tar = await buildLayerTar([program("controller"), program("speaker")])
-  const file = path.join(directory, "image.tar")
-  await writeArchive(file, "bench.test/programs:tried", [
-    { platform, layers: [{ description: "programs", tar }], entrypoint: ["/speaker"], environment: [] },
-  ])
-  for (const { name } of cluster.layout.nodes) {
-    const first = findInitProcess(cluster.processes.pid(name))
-    // A node has a /tmp of its own.
-    fs.copyFileSync(file, `/proc/${first}/root/tmp/programs.tar`)
-    const { code, error } = await cluster.inNode(name, "ctr", ["-n", "k8s.io", "images", "import", "/tmp/programs.tar"])
-    if (code !== 0) throw new Error(`${name} does not take the image: ${error}`)
-  }
-  const of = (role: string) => [`${role}.image.repository=bench.test/programs`, `${role}.image.tag=tried`]
-  const root = ["runAsNonRoot=false", "runAsUser=0"].map((set) => `speaker.securityContext.${set}`)
-  // MetalLB's controller reads its webhook certificate from a volume. Helm keeps this patch.
-  const volumeMounts = [{ name: "cert", mountPath: "/tmp/k8s-webhook-server/serving-certs" }]
-  const spec = {
-    containers: [{ name: "controller", volumeMounts }],
-    volumes: [{ name: "cert", secret: { secretName: "metallb-webhook-cert" } }],
-  }
-  const patch = JSON.stringify({ spec: { template: { spec } } })
-  await cluster.kubectl([inSystem, "patch", controllers, `--patch=${patch}`])
-  const values = [...of("controller"), ...of("speaker"), ...root, "controller.replicas=1"]
-  await installTroupe(cluster, ...values.flatMap((set) => ["--set", set]))
-}
-
 const isDone = await onCluster("memory", async (cluster) => {
   await installTroupe(cluster)
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
   await cluster.apply(buildLabConfiguration(cluster.layout).filter(({ kind }) => options.bgp || kind !== "BGPPeer"))
   const { ipv4 } = await addClusterService(cluster, "web")
   if (options.services > 1) await addManyServices(cluster, options.services - 1)
-  await measure(cluster, "Troupe", ipv4)
-  if (options.metallb === "") return
-  await installMetalLB(cluster, options.metallb)
-  await measure(cluster, "MetalLB", ipv4)
+  await measure(cluster, ipv4)
 })
 console.log(`\n${describeMachine()}; median (minimum–maximum)`)
 printTable(
