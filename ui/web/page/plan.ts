@@ -67,7 +67,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
         <h3>The map after it is applied</h3>
         <${MapView}
           model=${modelAfter(model, answer)}
-          marked=${new Set(answer.services.map(({ service }) => service))}
+          highlighted=${new Set(answer.services.map(({ service }) => service))}
           view="plan"
         />
       `
