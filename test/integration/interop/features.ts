@@ -193,7 +193,10 @@ const routes: readonly Feature[] = [
       if (router.requestRefresh === undefined)
         return { lacks: "peer has no command that sends a ROUTE-REFRESH: it keeps all routes as they came" }
       router.requestRefresh(neighbour)
-      await session.until("asked", () => (session.report()?.messages?.received.routeRefreshes ?? 0) > refreshesBefore)
+      await session.until(
+        "the ROUTE-REFRESH",
+        () => (session.report()?.messages?.received.routeRefreshes ?? 0) > refreshesBefore,
+      )
       await session.until("routes sent again", () => (session.report()?.updatesSent ?? 0) > (before?.updatesSent ?? 0))
       if (session.report()?.state !== "established") throw new Error("the session is gone")
       return arrives(session, "ipv4", () => true)

@@ -38,7 +38,7 @@ const find = <Kind extends PriorityReport["kind"]>({ reports }: Program, kind: K
 
 live("real-time priority applies only to the requesting thread", async (t) => {
   const program = onBusyNode(t, "nothing", 0)
-  const started = await until(() => find(program, "begun")[0])
+  const started = await until(() => find(program, "started")[0])
   t.true(started?.ok)
   t.is(started?.policies.filter(({ policy }) => policy === roundRobin).length, 1)
   t.is(started?.policies.find(({ main }) => main)?.policy, 0)
@@ -46,9 +46,9 @@ live("real-time priority applies only to the requesting thread", async (t) => {
 
 live("garbage collection in a real-time thread does not starve a busy node", async (t) => {
   const program = onBusyNode(t, "collect")
-  t.truthy(await until(() => find(program, "rested").length >= 25, 40_000))
+  t.truthy(await until(() => find(program, "idle").length >= 25, 40_000))
   // CPU time within 300 ms in which garbage collection was the only work.
-  const spun = find(program, "rested").filter(({ usedMs }) => usedMs > 150)
+  const spun = find(program, "idle").filter(({ usedMs }) => usedMs > 150)
   t.deepEqual(spun, [])
 })
 

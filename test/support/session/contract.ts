@@ -82,7 +82,7 @@ export function testBackendContract(
       t.deepEqual(await routesOf("nobody"), [])
       const signed = router()
       speaker.want({ ...signed, session: { ...signed.session, address: "127.0.0.9", password: "hunter2" } })
-      await until("told", () => speaker.session("router")?.address === "127.0.0.9")
+      await until("the report", () => speaker.session("router")?.address === "127.0.0.9")
       t.is(speaker.session("router")?.transport.authentication, "md5")
       t.true(await speaker.shutDown())
       speaker.want(router(group(0, [], "192.0.2.9/32")))

@@ -191,7 +191,7 @@ test("routes from BIRD are installed with a rule, carry the return traffic, and 
   await until("IPv4 answers arrive", () => answers("198.51.100.7"))
   await until("IPv6 answers arrive", () => answers("2001:db8:7::1"))
   t.regex(ip("-n", node, "route", "get", "203.0.113.10"), /via 100\.64\.3\.2/, "all else goes its own way")
-  await until("told", () => speaker.session("r1")?.imported?.accepted === 4)
+  await until("the report", () => speaker.session("r1")?.imported?.accepted === 4)
   t.like(speaker.session("r1")?.imported, { maximum: 100, surplus: false })
   await until("reported", () => speaker.report()?.kernel?.routes === 4 && speaker.report()?.kernel?.rules === 2)
   t.true(speaker.log.some(({ message }) => message === "imported routes"))

@@ -159,7 +159,7 @@ test("a port in use is reported, and bound as soon as it is free", async (t) => 
   speaker.want(passive("router", "100.127.0.1", port))
   const want = `binding to 0.0.0.0 port ${port}: address already in use (EADDRINUSE)`
   await until(
-    "said",
+    "the report",
     () => speaker.session("router")?.lastError === want,
     10_000,
     () => JSON.stringify(speaker.session("router")),
@@ -223,7 +223,7 @@ test("without kernel support for TCP-AO, the session stays Idle and names the re
   speaker.want({ name: "router", session, routes })
   const want =
     "a TCP-AO key (RFC 5925) is configured, but this kernel has no TCP-AO: it needs Linux 6.7 or later with CONFIG_TCP_AO"
-  await until("said", () => speaker.session("router")?.lastError === want)
+  await until("the report", () => speaker.session("router")?.lastError === want)
   t.is(speaker.session("router")?.state, "idle")
   t.notRegex(JSON.stringify([speaker.reports, speaker.lines]), /geheim/)
   await speaker.system.stop()

@@ -15,14 +15,14 @@ const policies = () =>
   readdirSync("/proc/self/task").map((thread) => ({ main: Number(thread) === process.pid, policy: policy(thread) }))
 
 export type PriorityReport =
-  | { readonly kind: "begun"; readonly ok: boolean; readonly policies: ReturnType<typeof policies> }
+  | { readonly kind: "started"; readonly ok: boolean; readonly policies: ReturnType<typeof policies> }
   | { readonly kind: "changed"; readonly change: PriorityChange; readonly policies: ReturnType<typeof policies> }
-  | { readonly kind: "rested"; readonly usedMs: number }
+  | { readonly kind: "idle"; readonly usedMs: number }
 
 const post = (report: PriorityReport) => parentPort?.postMessage(report, [])
 const loop = createPollLoop()
 const priority = new ThreadPriority(loop.timers, (change) => post({ kind: "changed", change, policies: policies() }))
-post({ kind: "begun", ok: priority.preferThisThread().ok, policies: policies() })
+post({ kind: "started", ok: priority.preferThisThread().ok, policies: policies() })
 
 const usedMs = () => {
   const { user, system } = process.threadCpuUsage()
@@ -37,7 +37,7 @@ function collect(): void {
   if (kept.length > 100_000) kept = []
   const fromMs = usedMs()
   loop.timers.after(restMs, () => {
-    post({ kind: "rested", usedMs: usedMs() - fromMs })
+    post({ kind: "idle", usedMs: usedMs() - fromMs })
     collect()
   })
 }

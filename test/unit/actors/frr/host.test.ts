@@ -84,13 +84,13 @@ test("without frr-k8s, an error is reported only if there is a peer, and the obj
   const { start, install, find, log } = await frrK8s(t, { installed: false })
   const { host, seen, cluster } = await start()
   host.desire(undefined)
-  await until(() => cluster.counters().some(({ resource }) => resource === "frrconfigurations"), "asked")
+  await until(() => cluster.counters().some(({ resource }) => resource === "frrconfigurations"), "the first request")
   t.deepEqual(
     seen.flatMap(({ problem }) => problem ?? []),
     [],
   )
   host.desire(configurationOf(exampleRouter))
-  await until(() => seen.at(-1)?.problem !== undefined, "said")
+  await until(() => seen.at(-1)?.problem !== undefined, "the problem")
   t.regex(seen.at(-1)?.problem ?? "", /^the cluster has no FRRConfiguration .*: install frr-k8s, or /)
   await install()
   await until(() => find() !== undefined && seen.at(-1)?.problem === undefined, "written")
@@ -139,7 +139,7 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
   server.objects.put({ ...other, metadata: { ...other.metadata, name: "of-somebody" }, spec: { bgp } })
   server.objects.put({ ...other, metadata: { ...other.metadata, name: "harmless" }, spec: {} })
   node({ lastConversionResult: "failed: multiple asns specified for 192.0.2.254" })
-  await until(() => seen.at(-1)?.problem?.includes("of-somebody") === true, "told")
+  await until(() => seen.at(-1)?.problem?.includes("of-somebody") === true, "the problem")
   t.regex(
     seen.at(-1)?.problem ?? "",
     /failed: multiple asns specified for 192\.0\.2\.254; it conflicts with FRRConfiguration of-somebody$/,

@@ -189,7 +189,7 @@ test.serial("a change that the kernel rejects is reported and retried, and the o
     change.kind === "set-route" && change.route.prefix === "10.1.0.0/16" ? "setting route 10.1.0.0/16: no" : undefined
   speaker.want(peer)
   await until("the rest", () => kernel.routes.has("10.2.0.0/16") && kernel.rules.has("198.51.100.7/32"))
-  await until("said", () => speaker.reports.at(-1)?.kernel?.failed === 1)
+  await until("the report", () => speaker.reports.at(-1)?.kernel?.failed === 1)
   t.like(speaker.reports.at(-1)?.kernel, { routes: 1, rules: 1, error: "setting route 10.1.0.0/16: no" })
   kernel.refuses = () => undefined
   await until("tried again", () => kernel.routes.has("10.1.0.0/16"))
@@ -214,11 +214,14 @@ test.serial("routes beyond the limit are dropped, and requested again when there
   const { kernel, fake, speaker, peer } = await stage(t, 2, "10.1.0.0/16", "10.2.0.0/16", "10.3.0.0/16")
   speaker.want(peer)
   await until("two of them", () => kernel.routes.size === 2)
-  await until("said", () => speaker.session("a")?.imported?.surplus === true)
+  await until("the report", () => speaker.session("a")?.imported?.surplus === true)
   t.like(speaker.session("a")?.imported, { accepted: 2, maximum: 2 })
   t.is(speaker.session("a")?.imported?.rejected.maximum, 1)
   fake.connections[0]?.send(withdraw("10.1.0.0/16"))
-  await until("asked", () => fake.connections[0]?.messages.some(({ kind }) => kind === "route-refresh") === true)
+  await until(
+    "the ROUTE-REFRESH",
+    () => fake.connections[0]?.messages.some(({ kind }) => kind === "route-refresh") === true,
+  )
   fake.connections[0]?.send(announce("10.2.0.0/16", "10.3.0.0/16"))
   await until("the rest", () => [...kernel.routes.keys()].sort().join() === "10.2.0.0/16,10.3.0.0/16")
   await until("all there is", () => speaker.session("a")?.imported?.surplus === false)

@@ -11,7 +11,7 @@ const vip = ip("10.9.0.100")
 
 const rows: readonly [name: string, frame: Uint8Array, expected: string][] = [
   ["arping -U", bytes(captured.gratuitous), "10.9.0.1 02:00:00:00:00:0a gratuitous"],
-  ["a kernel's reply", bytes(captured.reply), "10.9.0.2 02:00:00:00:00:0b asked"],
+  ["a kernel's reply", bytes(captured.reply), "10.9.0.2 02:00:00:00:00:0b solicited"],
   ["a question", bytes(captured.request), "not-gratuitous"],
   ["our announcement, request", buildGratuitousArpFrames(a, vip)[0], "10.9.0.100 02:00:00:00:00:0a gratuitous"],
   ["our announcement, reply", buildGratuitousArpFrames(a, vip)[1], "10.9.0.100 02:00:00:00:00:0a gratuitous"],
@@ -25,7 +25,7 @@ for (const [name, frame, expected] of rows) {
   test(`claims: ${name}`, (t) => {
     const claim = decodeArpClaim(frame)
     const summary = claim.ok
-      ? `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "asked"}`
+      ? `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "solicited"}`
       : claim.error.kind
     t.is(summary, expected)
   })

@@ -15,11 +15,11 @@ const linkLocal = ip("fe80::ff:fe00:a")
 function summarize(frame: Uint8Array): string {
   const claim = decodeAdvertisementClaim(frame)
   if (!claim.ok) return claim.error.kind
-  return `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "asked"}`
+  return `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "solicited"}`
 }
 
 test("a kernel's advertisement and an own announcement are decoded", (t) => {
-  t.is(summarize(bytes(captured.advertisement)), "fd00:9::2 02:00:00:00:00:0b asked")
+  t.is(summarize(bytes(captured.advertisement)), "fd00:9::2 02:00:00:00:00:0b solicited")
   t.is(summarize(buildUnsolicitedFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
 })
 
@@ -39,7 +39,7 @@ test("without the link-layer option, the frame's source MAC is used", (t) => {
   const frame = bytes(captured.advertisement)
   frame[78] = 0x0e
   frame[56] = 0x10
-  t.is(summarize(frame), "fd00:9::2 02:00:00:00:00:0b asked")
+  t.is(summarize(frame), "fd00:9::2 02:00:00:00:00:0b solicited")
 })
 
 test("multicast and unicast solicitations are valid and are answered", (t) => {
@@ -49,6 +49,6 @@ test("multicast and unicast solicitations are valid and are answered", (t) => {
     t.like(decoded.ok ? decoded.value : decoded.error, { source: linkLocal, target: vip })
     const answer = respondToNdp(frame, b, new Map([[vip, "here"]]))
     t.is(answer.decision, "reply")
-    if (answer.decision === "reply") t.is(summarize(answer.frame), "fd00:9::abcd 02:00:00:00:00:0b asked")
+    if (answer.decision === "reply") t.is(summarize(answer.frame), "fd00:9::abcd 02:00:00:00:00:0b solicited")
   }
 })
