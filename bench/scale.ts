@@ -1,4 +1,5 @@
-// What a speaker and a controller cost in small and large clusters, against a real kube-apiserver. Needs root, etcd and Go.
+// Measures the resource usage of a speaker and a controller in small and large clusters, against a real kube-apiserver. Needs
+// root, etcd and Go.
 //
 //   node bin/with-node.mjs bench/scale.ts [--only services,start,links,cpu-limit,memory] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there

@@ -29,7 +29,7 @@ const deploy = new URL("../../../deploy/", import.meta.url).pathname
 const chart = `${deploy}chart`
 const release = ["metallb", "--namespace", systemNamespace]
 const waiting = ["--wait", "--timeout=150s"]
-/** Of a user: Troupe, its upgrade or its end must leave them as they are. */
+/** The user's resources, which an install, an upgrade or an uninstall must not change. */
 const kept = "ipaddresspools,l2advertisements,bgppeers,bgpadvertisements,frrconfigurations"
 
 const missing = await findMissingRequirements()
@@ -43,10 +43,10 @@ let cluster: DevCluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let objects: string
 
-function test(name: string, story: (t: ExecutionContext) => Promise<void>): void {
+function test(name: string, body: (t: ExecutionContext) => Promise<void>): void {
   withCluster.serial(name, async (t) => {
     t.timeout(5 * 60_000)
-    await story(t)
+    await body(t)
   })
 }
 
@@ -58,13 +58,13 @@ const helm = (command: string, ...args: readonly string[]) =>
 const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", systemNamespace, ...args])
 const runTroupe = (...args: readonly string[]) => troupe([...args, `--kubeconfig=${cluster.kubeconfig}`]).ended
 
-/** Names and contents, without what the API server counts. */
+/** Returns the names and contents of the user's objects, without server-managed counters. */
 async function objectsOfTheUser(): Promise<string> {
   const columns = "KIND:.kind,NAME:.metadata.name,UID:.metadata.uid,SPEC:.spec"
   return cluster.kubectl(["get", kept, "--all-namespaces", `--output=custom-columns=${columns}`])
 }
 
-/** Ten requests a second to each address, while the work is done and until all have been answered some seconds more. */
+/** Sends ten requests a second to each address during `work` and for some seconds afterwards. Asserts that none fails. */
 async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>): Promise<void> {
   const clients = [web.ipv4, web.ipv6].map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
@@ -84,7 +84,7 @@ async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>):
 
 test("a release with MetalLB's names, labels, selectors and definitions is installed", async (t) => {
   cluster = await startCluster({ name: `from${process.pid}`, nodes: 2, onProgress: (line) => t.log(line) })
-  // migrate check tells MetalLB from Troupe by the image's name.
+  // migrate check distinguishes MetalLB from Troupe by the image name.
   for (const { name } of cluster.layout.nodes)
     await cluster.inNode(name, "ctr", ["--namespace=k8s.io", "images", "tag", getImageName(), metallbImage])
   cpSync(new URL("installed-metallb", import.meta.url), metallb, { recursive: true })
@@ -166,7 +166,7 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
 })
 
-test("config check and plan find the installation, and say if a file names another namespace", async (t) => {
+test("config check and plan find the installation, and report a file that names another namespace", async (t) => {
   const file = `${scratch}/pool.json`
   const elsewhere = { ...pool("more", ["10.6.0.0/24"]), metadata: { name: "more", namespace: "networking" } }
   writeFileSync(file, JSON.stringify(elsewhere))

@@ -17,7 +17,7 @@ export interface Server {
   readonly callsWebhooks: boolean
   /** Returns the API calls of controllers and speakers so far. Omitted if the server has no audit log. */
   readonly calls?: () => readonly ApiCall[]
-  /** Takes a snapshot of etcd, and returns a function that restores it. Absent if the server has no etcd of ours. */
+  /** Takes a snapshot of etcd, and returns a function that restores it. Absent if the server does not use an etcd that the test started. */
   readonly snapshot?: () => () => Promise<void>
   readonly stop: () => Promise<void>
 }

@@ -1,8 +1,9 @@
-// Many simulated clusters, each by its seed: `node bin/with-node.mjs test/simulation/fleet/nightly.ts`
-//   --seeds 1-10000   which; --jobs N: processes at once, as many as there are processors unless given
-//   --seed 4711       one of them, with what happened in it
-//   --scenario JSON   one that was printed by a failure
-// Ends with 1 when an invariant broke, and prints the smallest scenario in which it still does.
+// Runs many seeded cluster simulations: `node bin/with-node.mjs test/simulation/fleet/nightly.ts`
+//   --seeds 1-10000   the range of seeds
+//   --jobs N          the number of processes, by default one per processor
+//   --seed 4711       runs one seed and prints its faults
+//   --scenario JSON   runs a scenario that a failure printed
+// If an invariant is violated, it prints the smallest scenario that still violates it and exits with 1.
 import { type ChildProcess, fork } from "node:child_process"
 import { availableParallelism } from "node:os"
 import { fileURLToPath } from "node:url"
@@ -28,7 +29,7 @@ const seedsPerProcess = 40
 interface SeedResult {
   readonly seed: number
   readonly outcome: Pick<Outcome, "observed" | "healedMs" | "virtualMs">
-  /** Of the smallest scenario; absent: nothing broke. */
+  /** The report for the smallest failing scenario. Absent if the seed passed. */
   readonly failure?: string
 }
 
@@ -44,7 +45,7 @@ async function one(scenario: Scenario): Promise<number> {
   return 1
 }
 
-/** Plays the seeds that it is sent, one after the other. */
+/** Runs the seeds that the parent process sends, in sequence. */
 function work(): void {
   process.on("message", (seed: number) => void runAndSend(seed))
 }
@@ -73,9 +74,9 @@ async function many(range: string, jobs: number): Promise<number> {
   const timer = setInterval(progress, 60_000)
   const served = (worker: ChildProcess) =>
     new Promise<void>((resolve, reject) => {
-      let given = 0
+      let dispatched = 0
       const give = () => {
-        if (next > last || given++ === seedsPerProcess) worker.disconnect()
+        if (next > last || dispatched++ === seedsPerProcess) worker.disconnect()
         else worker.send(next++)
       }
       worker.on("message", ({ seed, outcome, failure }: SeedResult) => {
@@ -104,8 +105,8 @@ async function many(range: string, jobs: number): Promise<number> {
   clearInterval(timer)
   progress()
   console.log(`${all.moves} moves of addresses`)
-  console.log(`two that heard each other answered: ${formatPercentiles(all.two)} (p50 / p95 / max)`)
-  console.log(`nobody answered though one could:   ${formatPercentiles(all.unanswered)}`)
+  console.log(`two connected nodes answered: ${formatPercentiles(all.two)} (p50 / p95 / max)`)
+  console.log(`no candidate answered:        ${formatPercentiles(all.unanswered)}`)
   console.log(`from the last fault until all was as it should be: ${formatPercentiles(all.healed)}`)
   if (failed.length > 0) console.log(`failed: ${failed.sort((a, b) => a - b).join(", ")}`)
   return failed.length === 0 ? 0 : 1

@@ -1,4 +1,4 @@
-// Stories that once went wrong, as the seeds told them, made as small as they can be.
+// Scenarios that found bugs, shrunk from their seeds.
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -16,23 +16,23 @@ interface Regression {
   readonly hosts?: number
   readonly addresses?: readonly Ip[]
   readonly policy?: Scenario["policy"]
-  /** Where the delays of the network matter. */
+  /** Set if the network delays matter. */
   readonly seeds?: readonly number[]
   readonly faults: readonly TimedFault[]
-  /** The longest that two may answer, and that nobody may, in milliseconds. */
+  /** The maximum time in milliseconds for which two nodes may answer, and for which none may. */
   readonly twoMs: number
   readonly unansweredMs: number
 }
 
 const regressions: readonly Regression[] = [
   {
-    about: "a cut of everything for three minutes: whole again, it is settled before gossip has joined",
+    about: "after a full partition of three minutes, the conflict is resolved before gossip rejoins",
     faults: [{ kind: "split", planes: both, groups: [["charlie"], ["alpha", "bravo"]], atMs: 16_000, forMs: 180_000 }],
     twoMs: 800,
     unansweredMs: 500,
   },
   {
-    about: "a speaker that begins behind a cut of gossip alone knows the others by the Kubernetes API",
+    about: "a speaker that starts in a gossip partition knows the others from the Kubernetes API",
     faults: [
       { kind: "split", planes: ["sockets"], groups: [["bravo"], ["alpha", "charlie"]], atMs: 16_000, forMs: 60_000 },
       { kind: "crash", host: "bravo", atMs: 20_000, forMs: 5000 },
@@ -41,7 +41,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 0,
   },
   {
-    about: "on both sides of a cut of the segment one takes the dead leader's address; whole again, one keeps it",
+    about: "both sides of a segment partition take over the dead leader's address, and one keeps it after healing",
     faults: [
       { kind: "split", planes: ["frames"], groups: [["alpha"], ["bravo", "charlie"]], atMs: 16_000, forMs: 8000 },
       { kind: "crash", host: "charlie", atMs: 18_000, forMs: 14_000 },
@@ -50,13 +50,14 @@ const regressions: readonly Regression[] = [
     unansweredMs: 900,
   },
   {
-    about: "the leader's link goes down while its gossip has a network of its own",
+    about: "the address moves when the leader's link goes down while gossip uses a separate network",
     faults: [{ kind: "link-down", host: "charlie", atMs: 16_000, forMs: 30_000 }],
     twoMs: 500,
     unansweredMs: 1300,
   },
   {
-    about: "the last of four answers for a leader without a link, and goes on when a better one has just begun",
+    about:
+      "the last of four candidates answers for a leader without a link, and continues while a better one is starting",
     hosts: 4,
     faults: [
       { kind: "power-off", host: "bravo", atMs: 15_855, forMs: 8229 },
@@ -67,7 +68,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 1300,
   },
   {
-    about: "what answers in a dead leader's place crashes, before gossip knows who leads: it goes on",
+    about: "a standby that took over and crashes before gossip converges resumes answering",
     faults: [
       { kind: "power-off", host: "charlie", atMs: 18_583, forMs: 4000 },
       { kind: "kill-actor", host: "bravo", path: "/speaker/layer2", atMs: 19_820, forMs: 0 },
@@ -77,7 +78,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 400,
   },
   {
-    about: "behind a cut of the segment, of several addresses taken each is given back to who leads by then",
+    about: "after a segment partition, each address that was taken over returns to its current leader",
     addresses: [ip("192.0.2.19"), ip("192.0.2.72"), ip("192.0.2.185")],
     faults: [
       { kind: "split", planes: ["frames"], groups: [["bravo", "charlie"], ["alpha"]], atMs: 16_608, forMs: 18_498 },
@@ -88,8 +89,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 4000,
   },
   {
-    about:
-      "a leader that comes back as everything is cut in two: whole again, gossip still calls it gone, and one answers",
+    about: "one node answers after a partition heals, although gossip still lists the returned leader as dead",
     hosts: 5,
     faults: [
       { kind: "leave", host: "charlie", atMs: 31_529, forMs: 1904 },
@@ -108,20 +108,20 @@ const regressions: readonly Regression[] = [
     unansweredMs: 300,
   },
   {
-    about: "sticky: a leader that was cut off for half a second has not heard who claims its address",
+    about: "sticky: one node answers after a leader missed a claim during a cut of half a second",
     policy: "sticky",
     hosts: 4,
     seeds: [94],
     addresses: [ip("192.0.2.246")],
     faults: [
       { kind: "cable-out", host: "charlie", atMs: 19_722, forMs: 533 },
-      { kind: "nap", host: "bravo", atMs: 33_000, forMs: 20 },
+      { kind: "short-pause", host: "bravo", atMs: 33_000, forMs: 20 },
     ],
     twoMs: 600,
     unansweredMs: 400,
   },
   {
-    about: "sticky: a cut that is too short for gossip, and neither side has a reason to say anything",
+    about: "sticky: one node answers after a partition that is too short for gossip to notice",
     policy: "sticky",
     hosts: 5,
     faults: [
@@ -140,8 +140,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 500,
   },
   {
-    about:
-      "who stands in makes way for one that gossip has brought back, and that one takes the silent leader for alive",
+    about: "an address is answered after a standby yields to a rejoined node that considers the silent leader alive",
     hosts: 4,
     seeds: [422],
     addresses: [ip("192.0.2.150")],
@@ -162,7 +161,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 1500,
   },
   {
-    about: "drained while its gossip is cut: its silence tells the others",
+    about: "a node that is drained during a gossip partition hands over by stopping its heartbeats",
     faults: [
       { kind: "split", planes: ["sockets"], groups: [["charlie"], ["alpha", "bravo"]], atMs: 17_000, forMs: 4000 },
       { kind: "drain-command", host: "charlie", atMs: 18_000, forMs: 20_000 },
@@ -171,8 +170,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 1000,
   },
   {
-    about:
-      "sticky: gossip is cut, the leader is not a candidate for a moment, and does not hear who has claimed its address",
+    about: "sticky: one node answers after a leader in a gossip partition is briefly ineligible and misses a claim",
     policy: "sticky",
     hosts: 4,
     seeds: [3531],
@@ -191,7 +189,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 500,
   },
   {
-    about: "both sides of a cut have the address of one that hangs: whole again, their claims cross, and one keeps it",
+    about: "both sides of a partition take over from a hung node, and one keeps the address when their claims cross",
     hosts: 4,
     seeds: [3580],
     addresses: [ip("192.0.2.43"), ip("192.0.2.108")],
@@ -212,7 +210,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 1500,
   },
   {
-    about: "sticky: a node without a link claims nothing, though it hears nobody and thinks that it leads",
+    about: "sticky: a node without a link claims nothing, although it considers itself the leader",
     policy: "sticky",
     seeds: [7043],
     addresses: [ip("192.0.2.66"), ip("192.0.2.219")],
@@ -224,7 +222,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 500,
   },
   {
-    about: "no longer drained, and cut off from the one that took its address: who insists has it",
+    about: "an undrained node that is partitioned from its successor gets the address by repeating its claim",
     hosts: 5,
     seeds: [8378],
     addresses: [ip("192.0.2.186")],
@@ -245,7 +243,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 500,
   },
   {
-    about: "sticky: the claim of one side of a long cut reaches the other as soon as they hear each other",
+    about: "sticky: a claim crosses a long partition as soon as it heals",
     policy: "sticky",
     hosts: 5,
     seeds: [8443],
@@ -261,11 +259,11 @@ const regressions: readonly Regression[] = [
       },
     ],
     twoMs: 1000,
-    // One that is alone cannot tell who is cut off, and leaves it to gossip.
+    // An isolated node cannot know which side is cut off, so gossip decides.
     unansweredMs: 30_000,
   },
   {
-    about: "spread: two that gossip keeps apart, and each has laid out everything on itself",
+    about: "spread: the conflict is resolved when two partitioned nodes each assign all addresses to themselves",
     policy: "spread",
     seeds: [851],
     addresses: [ip("192.0.2.115"), ip("192.0.2.65")],
@@ -277,7 +275,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 1000,
   },
   {
-    about: "spread: the layout of one side of a cut, when the segment is whole and gossip is not",
+    about: "spread: the conflict is resolved when the segment heals before gossip",
     policy: "spread",
     seeds: [1256],
     addresses: [ip("192.0.2.242"), ip("192.0.2.175")],
@@ -286,11 +284,11 @@ const regressions: readonly Regression[] = [
       { kind: "power-off", host: "alpha", atMs: 24_228, forMs: 16_370 },
     ],
     twoMs: 1500,
-    // One that is alone cannot tell who is cut off, and leaves it to gossip.
+    // An isolated node cannot know which side is cut off, so gossip decides.
     unansweredMs: 10_000,
   },
   {
-    about: "spread: an announcer that begins anew lays out everything before it announces anything",
+    about: "spread: a restarted announcer computes the full layout before it announces",
     policy: "spread",
     hosts: 5,
     seeds: [5, 27, 31],
@@ -303,7 +301,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 0,
   },
   {
-    about: "a Service that comes when its leader has no link",
+    about: "a Service that is created while its leader has no link is answered",
     faults: [
       { kind: "service-gone", ip: web, atMs: 16_000, forMs: 9000 },
       { kind: "link-down", host: "charlie", atMs: 17_000, forMs: 30_000 },
@@ -312,7 +310,7 @@ const regressions: readonly Regression[] = [
     unansweredMs: 1500,
   },
   {
-    about: "a leader that comes back while the API server is away leads nothing until it knows of something",
+    about: "a leader that returns during an API server outage leads nothing until it has synced",
     faults: [
       { kind: "api-gone", atMs: 15_500, forMs: 120_000 },
       { kind: "crash", host: "charlie", atMs: 17_000, forMs: 12_000 },
@@ -347,9 +345,9 @@ for (const {
       })
       const { violation, observed, ...rest } = await runScenario(scenario)
       if (violation !== undefined) return t.fail(formatFailure({ ...rest, violation, observed }))
-      const [two, nobody] = [Math.max(0, ...observed.twoMs), Math.max(0, ...observed.unansweredMs)]
-      t.log(`seed ${seed}: two answered for ${two} ms, nobody for ${nobody} ms`)
-      t.true(two <= twoMs && nobody <= unansweredMs, `seed ${seed}: ${two}, ${nobody}`)
+      const [two, unanswered] = [Math.max(0, ...observed.twoMs), Math.max(0, ...observed.unansweredMs)]
+      t.log(`seed ${seed}: two nodes answered for ${two} ms, none for ${unanswered} ms`)
+      t.true(two <= twoMs && unanswered <= unansweredMs, `seed ${seed}: ${two}, ${unanswered}`)
     }
   })
 }

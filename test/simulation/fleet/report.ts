@@ -4,7 +4,7 @@ import { describeFault } from "../../support/simulated/scenario.ts"
 const linesKept = 40
 const widest = 240
 
-/** A failure for people: what broke, what happened before, what the speakers said, and how to see it again. */
+/** Formats a failure: the violated invariant, the faults, the speakers' logs, and the command that reproduces it. */
 export function formatFailure({ scenario, violation, logLines }: Outcome): string {
   const { seed, hosts, addresses, loss, plainHosts, policy, faults } = scenario
   const plain = plainHosts.length === 0 ? "" : `, like MetalLB's: ${plainHosts.join(", ")}`
@@ -19,7 +19,7 @@ export function formatFailure({ scenario, violation, logLines }: Outcome): strin
   ].join("\n")
 }
 
-/** `p50 / p95 / max` of how long something took, in whole milliseconds. */
+/** Formats durations as `p50 / p95 / max` in whole milliseconds. */
 export function formatPercentiles(times: readonly number[]): string {
   if (times.length === 0) return "never"
   const sorted = [...times].sort((a, b) => a - b)

@@ -1,4 +1,4 @@
-// Simulated clusters by seed; `nightly.ts` plays ten thousand of them.
+// Runs seeded cluster simulations. `nightly.ts` runs 10,000 of them.
 import { testSeeds } from "./seeds.ts"
 
 testSeeds(101, 10)

@@ -5,7 +5,7 @@ import { formatPercentiles, formatFailure } from "./report.ts"
 
 const seedsATest = 10
 
-/** A test for every ten seeds; each of the few test files, which run side by side, takes a share of them. */
+/** Declares one test per ten seeds. The seeds are split over several test files, which run in parallel. */
 export function testSeeds(first: number, count: number): void {
   const all = { two: [] as number[], unanswered: [] as number[], healed: [] as number[], moves: 0 }
   for (let from = first; from < first + count; from += seedsATest) {
@@ -23,8 +23,8 @@ export function testSeeds(first: number, count: number): void {
   }
   test.serial("addresses moved", (t) => {
     t.log(`${all.moves} moves (p50 / p95 / max)`)
-    t.log(`two that heard each other answered ${formatPercentiles(all.two)}`)
-    t.log(`nobody answered though one could ${formatPercentiles(all.unanswered)}`)
+    t.log(`two connected nodes answered ${formatPercentiles(all.two)}`)
+    t.log(`no candidate answered ${formatPercentiles(all.unanswered)}`)
     t.log(`from the last fault until all was as it should be ${formatPercentiles(all.healed)}`)
     t.true(all.moves > count / 4)
   })

@@ -1,12 +1,12 @@
 import { type Outcome, runScenario } from "../../support/simulated/run.ts"
 import type { Scenario, TimedFault } from "../../support/simulated/scenario.ts"
 
-/** Plays so often at most. */
+/** The maximum number of runs for shrinking. */
 const maxRuns = 60
 const minMs = 400
 
-/** Leaves out whatever can be left out, and halves what can be shorter, as long as the same invariant breaks. */
-export async function shrink(outcome: Outcome, said: (text: string) => void = () => undefined): Promise<Outcome> {
+/** Removes faults and halves durations for as long as the same invariant is violated. */
+export async function shrink(outcome: Outcome, onProgress: (text: string) => void = () => undefined): Promise<Outcome> {
   let smallest = outcome
   let runs = 0
   const breaks = async (scenario: Scenario): Promise<boolean> => {
@@ -14,10 +14,10 @@ export async function shrink(outcome: Outcome, said: (text: string) => void = ()
     const tried = await runScenario(scenario)
     if (tried.violation?.invariant !== outcome.violation?.invariant) return false
     smallest = tried
-    said(`${smallest.scenario.faults.length} faults, ${scenario.hosts} hosts after ${runs} plays`)
+    onProgress(`${smallest.scenario.faults.length} faults, ${scenario.hosts} hosts after ${runs} plays`)
     return true
   }
-  /** True: something could be left out, so more may be. */
+  /** Returns true if the scenario got smaller, so that another pass may help. */
   const pass = async (): Promise<boolean> => {
     let found = false
     for (const fault of [...smallest.scenario.faults].reverse())

@@ -178,7 +178,7 @@ export class Fleet {
         return this.#set(fault.host, { runs: false })
       case "hang":
       case "suspend":
-      case "nap":
+      case "short-pause":
         sim.network.pause(fault.host, fault.kind === "suspend" ? "machine" : "process")
         return this.#set(fault.host, { moves: false })
       case "leave":
@@ -231,7 +231,7 @@ export class Fleet {
         return this.#set(fault.host, { runs: true, leaving: false, isInformed: this.apiConnected })
       case "hang":
       case "suspend":
-      case "nap":
+      case "short-pause":
         sim.network.resume(fault.host)
         return this.#set(fault.host, { moves: true })
       case "link-down":

@@ -85,7 +85,7 @@ export class Invariants {
     if (fault.kind === "split") return fault.groups.flat()
     if (fault.kind === "bad-cable") return [fault.from, fault.to]
     if (fault.kind === "kill-actor") return looksDead(fault, faults) ? [fault.host] : []
-    const isAffected = "host" in fault && fault.kind !== "nap" && fault.kind !== "clock-jump"
+    const isAffected = "host" in fault && fault.kind !== "short-pause" && fault.kind !== "clock-jump"
     return isAffected ? [fault.host] : []
   }
 
@@ -329,7 +329,7 @@ function looksDead(killed: TimedFault & { readonly kind: "kill-actor" }, faults:
     ends &&
     faults.some(
       (fault) =>
-        fault.kind === "nap" &&
+        fault.kind === "short-pause" &&
         fault.host === killed.host &&
         fault.atMs - restartMs <= killed.atMs &&
         killed.atMs <= fault.atMs + fault.forMs,

@@ -37,7 +37,7 @@ export type Fault =
   | { readonly kind: "clock-jump"; readonly host: string; readonly byMs: number }
 
 /** A host never has two of these faults at the same time. */
-type HostFault = (typeof severe)[number] | (typeof planned)[number] | "nap"
+type HostFault = (typeof severe)[number] | (typeof planned)[number] | "short-pause"
 
 const severe = [
   /** The speaker's process dies; its kernel refuses connections. */
@@ -169,7 +169,7 @@ function severeFault(
 function mildFault(random: SeededRandom, names: readonly string[]): FaultWithDuration {
   const host = random.pick(names)
   const what = random.between(0, 9)
-  if (what < 4) return { kind: "nap", host, forMs: random.between(20, maxShortPauseMs) }
+  if (what < 4) return { kind: "short-pause", host, forMs: random.between(20, maxShortPauseMs) }
   if (what < 8) return { kind: "kill-actor", host, path: random.pick(actorPaths), forMs: 0 }
   if (what === 8) return { kind: "api-gone", forMs: random.between(1000, 20_000) }
   return { kind: "clock-jump", host, byMs: random.between(-86_400_000, 86_400_000), forMs: 0 }

@@ -23,9 +23,9 @@ const marked = (name: string, state: Member["state"] = "alive"): Member => ({
 })
 const all = () => ["alpha", "bravo", "charlie"].map((name) => marked(name))
 
-const told = (it: Speaker) => tablesAfter(it.layer2.at(-1) ?? []).at(-1)?.wire
+const lastTable = (it: Speaker) => tablesAfter(it.layer2.at(-1) ?? []).at(-1)?.wire
 
-/** 192.0.2.10 is led by charlie, which is us; .12 by bravo, then alpha, then charlie; .13 by alpha, then charlie. */
+/** 192.0.2.10 is led by this node, charlie. The order for .12 is bravo, alpha, charlie, and for .13 it is alpha, charlie. */
 async function started(over: Parameters<typeof speaker>[0] = {}): Promise<Speaker> {
   const it = await speaker({ livenessConfig: wire, ...over })
   await it.change((cluster) => {
@@ -38,7 +38,7 @@ async function started(over: Parameters<typeof speaker>[0] = {}): Promise<Speake
 test("the table lists each standby address with its better candidates", async (t) => {
   const it = await started()
   t.deepEqual(it.addresses(), ["192.0.2.10"])
-  const now = told(it)
+  const now = lastTable(it)
   t.true(now?.liveness)
   t.deepEqual(
     now?.members.map(({ name, address, port, macs: own, state }) => [name, address, port, own, state]),
@@ -59,7 +59,7 @@ test("the table lists the interfaces of better candidates that do not use all", 
     l2Named(name, omitUndefined({ nodeSelectors: [{ matchLabels: { "kubernetes.io/hostname": node } }], interfaces }))
   const l2Advertisements = [on("a", "alpha"), on("b", "bravo", ["eth0"]), on("c", "charlie")]
   await it.change((cluster) => cluster.configure({ ...plain, l2Advertisements }))
-  t.deepEqual(told(it)?.standby, [
+  t.deepEqual(lastTable(it)?.standby, [
     { ip: "192.0.2.12", interfaces: "all", ahead: ["bravo", "alpha"], interfacesOf: { bravo: ["eth0"] } },
     { ip: "192.0.2.13", interfaces: "all", ahead: ["alpha"] },
   ])
@@ -70,44 +70,44 @@ test("a dead leader stays in the ranking with its node meta", async (t) => {
   await it.members(member("alpha", "dead"), marked("bravo"), marked("charlie"))
   t.true(it.addresses()?.includes("192.0.2.13"))
   t.deepEqual(it.table()?.find((entry) => entry.ip === "192.0.2.13")?.ahead, ["alpha"])
-  const alpha = told(it)?.members.find(({ name }) => name === "alpha")
+  const alpha = lastTable(it)?.members.find(({ name }) => name === "alpha")
   t.deepEqual([alpha?.state, alpha?.macs], ["dead", [macs["alpha"]]])
-  t.true(told(it)?.liveness, "the dead need not take part")
+  t.true(lastTable(it)?.liveness, "the dead need not take part")
 })
 
 test("a live member without node meta turns liveness off", async (t) => {
   const it = await started()
   await it.members(member("alpha"), marked("bravo"), marked("charlie"))
-  t.false(told(it)?.liveness)
-  t.deepEqual(told(it)?.standby, [])
+  t.false(lastTable(it)?.liveness)
+  t.deepEqual(lastTable(it)?.standby, [])
   t.deepEqual((await it.status()).liveness, { state: "off", reason: "alpha does not send heartbeats" })
   await it.members(...all())
-  t.true(told(it)?.liveness)
-  t.is(told(it)?.standby.length, 2)
+  t.true(lastTable(it)?.liveness)
+  t.is(lastTable(it)?.standby.length, 2)
 })
 
 test("liveness and conflict detection can be turned off", async (t) => {
-  const strangersOnly = await started({ livenessConfig: { liveness: false, conflictPolicy: "cease" } })
-  t.like(told(strangersOnly), { liveness: false, conflictPolicy: "cease", standby: [] })
+  const conflictsOnly = await started({ livenessConfig: { liveness: false, conflictPolicy: "cease" } })
+  t.like(lastTable(conflictsOnly), { liveness: false, conflictPolicy: "cease", standby: [] })
   const nothing = await speaker()
   await nothing.members(...all())
-  t.is(told(nothing), undefined)
+  t.is(lastTable(nothing), undefined)
   t.is((await nothing.status()).liveness, undefined)
 })
 
 test("the node meta lists this node's MACs, also after a gossip restart", async (t) => {
   const it = await started()
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"] })
-  const marks = () => it.gossip.at(-1)?.filter((message) => message.kind === "node-meta")
-  const mark = {
+  const nodeMetaMessages = () => it.gossip.at(-1)?.filter((message) => message.kind === "node-meta")
+  const nodeMetaMessage = {
     kind: "node-meta",
     nodeMeta: { version: nodeMetaVersion, macs: ["02:00:00:00:00:0c"], claims: [] },
   } as const
-  t.deepEqual(marks(), [mark])
+  t.deepEqual(nodeMetaMessages(), [nodeMetaMessage])
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"], requestsReceived: { "192.0.2.10": 1 } })
-  t.is(marks()?.length, 1)
+  t.is(nodeMetaMessages()?.length, 1)
   await it.kill("/speaker/cluster")
-  t.deepEqual(marks(), [mark])
+  t.deepEqual(nodeMetaMessages(), [nodeMetaMessage])
 })
 
 test("a node with a drain taint hands over once another speaker supports drains", async (t) => {
@@ -115,10 +115,10 @@ test("a node with a drain taint hands over once another speaker supports drains"
   const taints = [{ key: "troupe.dev/drain", value: "", effect: "NoSchedule" }]
   await it.change((cluster) => cluster.putNode(node("charlie", { taints })))
   t.true(it.addresses()?.includes("192.0.2.10"), "the others would not announce in its place")
-  const knowing = ["alpha", "bravo", "charlie"].map(
+  const membersWithMeta = ["alpha", "bravo", "charlie"].map(
     (name): Member => ({ ...marked(name), nodeMeta: { version: nodeMetaVersion, macs: [macs[name] ?? ""] } }),
   )
-  await it.members(...knowing)
+  await it.members(...membersWithMeta)
   t.deepEqual(it.addresses(), [])
 })
 

@@ -1,4 +1,4 @@
-// Planned hand-over with whole speakers, by seed: a client that goes on asking always gets an answer.
+// Tests planned hand-overs with whole speakers, for several seeds. A client that keeps sending requests always gets a reply.
 import test, { type ExecutionContext } from "ava"
 import type { DrainStatus } from "../../../../actors/announcer/drain-messages.ts"
 import type { NodeFacts } from "../../../../config/facts.ts"
@@ -7,17 +7,17 @@ import { type Cluster, cluster, type Options, web } from "../../../support/liven
 
 const seeds = [1, 2, 3]
 
-async function bySeed(options: Options, story: (it: Cluster, seed: number) => Promise<void>): Promise<void> {
+async function bySeed(options: Options, body: (it: Cluster, seed: number) => Promise<void>): Promise<void> {
   for (const seed of seeds) {
     const it = cluster(seed, options)
     await it.settled()
     await it.answeredBy("charlie", 1000)
-    await story(it, seed)
+    await body(it, seed)
   }
 }
 
-/** Who answered, change by change, and how often nobody did. */
-async function asking(it: Cluster, ms: number, address = web) {
+/** Returns the sequence of answering nodes, and the number of unanswered requests. */
+async function requestRepeatedly(it: Cluster, ms: number, address = web) {
   const by: string[] = []
   let unanswered = 0
   const endMs = it.sim.nowMs() + ms
@@ -31,7 +31,12 @@ async function asking(it: Cluster, ms: number, address = web) {
   return { by, unanswered }
 }
 
-function goesTo(t: ExecutionContext, found: Awaited<ReturnType<typeof asking>>, to: string, seed: number): void {
+function goesTo(
+  t: ExecutionContext,
+  found: Awaited<ReturnType<typeof requestRepeatedly>>,
+  to: string,
+  seed: number,
+): void {
   t.is(found.unanswered, 0, `seed ${seed}: ${found.by.join(", ")}`)
   t.is(found.by.at(-1), to, `seed ${seed}: ${found.by.join(", ")}`)
 }
@@ -44,7 +49,7 @@ test("a stopping speaker answers until its successor has started", async (t) => 
   await bySeed({}, async (it, seed) => {
     const fromMs = it.sim.nowMs()
     const left = it.leave("charlie").then(() => it.sim.nowMs() - fromMs)
-    goesTo(t, await asking(it, 3000), "bravo", seed)
+    goesTo(t, await requestRepeatedly(it, 3000), "bravo", seed)
     const tookMs = await left
     t.true(tookMs < 1000, `seed ${seed}: ${tookMs}`)
     t.deepEqual(
@@ -69,7 +74,7 @@ test("a drain by command loses no request and survives actor crashes", async (t)
   await bySeed({}, async (it, seed) => {
     t.like(layer2Of(await it.drainStatus("charlie")), { state: "announced", to: "bravo", isOnlyCandidate: false })
     it.drain("charlie", true)
-    goesTo(t, await asking(it, 3000), "bravo", seed)
+    goesTo(t, await requestRepeatedly(it, 3000), "bravo", seed)
     const status = await it.drainStatus("charlie")
     t.like(status, { command: true, ineligibleReason: "drain-command", done: true, routes: {} })
     t.like(layer2Of(status), { service: "default/web-0", protocol: "layer2", state: "moved", to: "bravo" })
@@ -79,16 +84,16 @@ test("a drain by command loses no request and survives actor crashes", async (t)
     )
     for (const path of ["/speaker/announcer", "/speaker/layer2", "/speaker/cluster", "/speaker/api"]) {
       t.true(await it.killActor("charlie", path))
-      goesTo(t, await asking(it, 4000), "bravo", seed)
+      goesTo(t, await requestRepeatedly(it, 4000), "bravo", seed)
       t.true((await it.drainStatus("charlie")).command, path)
     }
-    // Its successor falls silent: the drained one does not stand in.
+    // The drained node does not take over when its successor fails.
     it.sim.network.killProcess("bravo")
     await it.answeredBy("alpha", 2000)
     it.start("bravo")
     await it.answeredBy("bravo", 10_000)
     it.drain("charlie", false)
-    goesTo(t, await asking(it, 3000), "charlie", seed)
+    goesTo(t, await requestRepeatedly(it, 3000), "charlie", seed)
     t.deepEqual(
       it.logged("takeOver").map(({ host }) => host),
       ["alpha"],
@@ -97,43 +102,43 @@ test("a drain by command loses no request and survives actor crashes", async (t)
   })
 })
 
-test("drained by taint, and the taint taken away: without a gap either way", async (t) => {
+test("adding and removing a drain taint causes no gap", async (t) => {
   await bySeed({}, async (it, seed) => {
     it.api.putNode(it.nodeOf("charlie", taint("troupe.dev/drain")))
-    goesTo(t, await asking(it, 3000), "bravo", seed)
+    goesTo(t, await requestRepeatedly(it, 3000), "bravo", seed)
     t.is((await it.status("charlie"))?.ineligibleReason, "drain-taint")
     it.api.putNode(it.nodeOf("charlie"))
-    goesTo(t, await asking(it, 3000), "charlie", seed)
+    goesTo(t, await requestRepeatedly(it, 3000), "charlie", seed)
   })
 })
 
-test("an announcer that crashes during a hand-over goes on with it", async (t) => {
+test("an announcer that crashes during a hand-over continues it", async (t) => {
   await bySeed({ gossip: false }, async (it, seed) => {
-    // The next leader is slow to begin.
+    // The next leader is slow to start.
     it.sim.network.pause("bravo", "process")
     it.api.putNode(it.nodeOf("charlie", taint("troupe.dev/drain")))
     await it.sim.runFor(100)
     t.true(await it.killActor("charlie", "/speaker/announcer"))
-    goesTo(t, await asking(it, 1200), "charlie", seed)
+    goesTo(t, await requestRepeatedly(it, 1200), "charlie", seed)
     it.sim.network.resume("bravo")
-    goesTo(t, await asking(it, 3000), "bravo", seed)
+    goesTo(t, await requestRepeatedly(it, 3000), "bravo", seed)
   })
 })
 
 test("a drain taint hands over without gossip", async (t) => {
   await bySeed({ gossip: false }, async (it, seed) => {
     it.api.putNode(it.nodeOf("charlie", taint("troupe.dev/drain")))
-    goesTo(t, await asking(it, 3000), "bravo", seed)
+    goesTo(t, await requestRepeatedly(it, 3000), "bravo", seed)
     t.is(it.logged("handOver")[0]?.fields["afterMs"] !== 2000, true)
     it.api.putNode(it.nodeOf("charlie"))
-    goesTo(t, await asking(it, 3000), "charlie", seed)
+    goesTo(t, await requestRepeatedly(it, 3000), "charlie", seed)
   })
 })
 
 test("a drain hands over without heartbeats", async (t) => {
   await bySeed({ liveness: false }, async (it, seed) => {
     it.drain("charlie", true)
-    goesTo(t, await asking(it, 3000), "bravo", seed)
+    goesTo(t, await requestRepeatedly(it, 3000), "bravo", seed)
   })
 })
 
@@ -147,16 +152,16 @@ test("the out-of-service taint moves the address at once", async (t) => {
   await bySeed({}, async (it, seed) => {
     it.api.putNode(it.nodeOf("charlie", taint("node.kubernetes.io/out-of-service")))
     await it.sim.runFor(100)
-    t.deepEqual((await asking(it, 3000)).by, ["bravo"], `seed ${seed}`)
+    t.deepEqual((await requestRepeatedly(it, 3000)).by, ["bravo"], `seed ${seed}`)
     t.is((await it.status("charlie"))?.ineligibleReason, "out-of-service")
   })
 })
 
-test("MetalLB's speaker is next: one of ours takes it; where there is none, the drained node goes on", async (t) => {
+test("a drain skips a MetalLB speaker for a Troupe speaker, and without one the drained node keeps answering", async (t) => {
   await bySeed({ plainHosts: ["bravo"] }, async (it, seed) => {
     it.drain("charlie", true)
     await it.sim.runFor(500)
-    // The plain speaker of this test goes by the same decisions as ours, so that it is not asked here.
+    // The MetalLB-like speaker of this test uses Troupe's decisions, so it is not checked here.
     t.like(layer2Of(await it.drainStatus("charlie")), { state: "moved", to: "alpha" }, `seed ${seed}`)
   })
   const it = cluster(7, { hosts: 3, plainHosts: ["alpha", "bravo"] })

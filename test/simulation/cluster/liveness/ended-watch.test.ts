@@ -4,7 +4,7 @@ import { portProbeTimeoutMs } from "../../../../actors/layer2/watch.ts"
 import type { TcpHandlers, Environment } from "../../../../supervision/environment.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
 
-test("an address that was taken over is not named any more when its Service is gone", async (t) => {
+test("an address that was taken over is no longer listed after its Service is deleted", async (t) => {
   const it = cluster(1)
   await it.settled()
   it.sim.network.killProcess("charlie")
@@ -15,7 +15,7 @@ test("an address that was taken over is not named any more when its Service is g
   t.deepEqual(status?.liveness?.report?.taken, [])
 })
 
-test("a connection that ends after the watch does not wake it", async (t) => {
+test("a connection that closes after the watch has ended does not restart it", async (t) => {
   let held: TcpHandlers[] | undefined
   let connections = 0
   const environmentOf = (host: string, environment: Environment): Environment => {

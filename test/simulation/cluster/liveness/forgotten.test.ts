@@ -26,9 +26,9 @@ const faults = [
   { what: "its link goes down", how: (it: Cluster) => it.sim.network.setLink("charlie", "eth0", false) },
 ] as const
 
-// With the gossip port blocked, nothing tells a dead machine from a paused speaker.
+// With the gossip port blocked, a dead machine cannot be distinguished from a paused speaker.
 for (const [i, { what, how }] of faults.entries()) {
-  test(`forgotten, and ${what}: replaced as quickly as a leader that hangs`, async (t) => {
+  test(`a leader that gossip has forgotten is replaced as quickly as a hung one when ${what}`, async (t) => {
     for (const forMs of [60_000, 64_000 + 7 * i, 200_000]) {
       const it = await split(i + 1, forMs)
       const fromMs = it.sim.nowMs()
@@ -39,7 +39,7 @@ for (const [i, { what, how }] of faults.entries()) {
   })
 }
 
-test("forgotten, and pauses for 300 ms every second: it keeps its address", async (t) => {
+test("a leader that gossip has forgotten keeps its address through a 300 ms pause every second", async (t) => {
   const it = await split(5, 60_000)
   const fromMs = it.sim.nowMs()
   for (let i = 0; i < 15; i++) {
@@ -53,7 +53,7 @@ test("forgotten, and pauses for 300 ms every second: it keeps its address", asyn
   t.deepEqual((await it.status("bravo"))?.liveness?.report?.yielded, ["192.0.2.10"])
 })
 
-test("with another key, heartbeats prove nothing: both rings answer, as with MetalLB, and the split is reported", async (t) => {
+test("with different keys, both rings answer, as with MetalLB, and the split is reported", async (t) => {
   const it = cluster(6, { keyOf: (host) => (host === "charlie" ? "one" : "other") })
   await it.settled()
   await it.sim.runFor(20_000)

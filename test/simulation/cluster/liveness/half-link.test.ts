@@ -1,5 +1,5 @@
-// A link that works in one direction only. The node behind it loses its addresses at once. Neighbours believe whoever spoke last:
-// so it matters as well what the node itself announces.
+// Tests a link that works in only one direction. The node behind it loses its addresses at once. Neighbours accept the latest
+// announcement, so the node's own announcements matter too.
 import test from "ava"
 import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
@@ -29,7 +29,7 @@ function neighbour(it: Cluster): ReadonlyMap<Ip, string> {
   return cache
 }
 
-/** For how long the neighbour sends traffic for each address to the half-dead node. */
+/** Returns how long the neighbour sends each address's traffic to the half-connected node. */
 async function misled(it: Cluster, cache: ReadonlyMap<Ip, string>, mac: string, ms: number): Promise<number[]> {
   const tookMs = addresses.map(() => 0)
   for (const endMs = it.sim.nowMs() + ms; it.sim.nowMs() < endMs; await it.sim.runFor(100))
@@ -43,7 +43,7 @@ const directions = {
 }
 
 for (const [what, cut] of Object.entries(directions))
-  test(`a node whose link ${what} loses its addresses at once, and takes none for long`, async (t) => {
+  test(`a node whose link ${what} loses its addresses at once, and never holds another for long`, async (t) => {
     const it = cluster(1, { hosts: 4, addresses })
     const cache = neighbour(it)
     await it.settled()
@@ -53,7 +53,8 @@ for (const [what, cut] of Object.entries(directions))
     for (const other of [...it.hosts, "client", "neighbour"]) if (other !== half) cut(it, other)
     const first = await misled(it, cache, mac, 2_000)
     t.true(Math.max(...first) <= 500, `for ${first.join(", ")} ms`)
-    // Once gossip, too, calls all others dead, a node that cannot receive announces their addresses. They contradict.
+    // Once its gossip declares all others dead, a node that cannot receive announces their addresses. The others contradict
+    // it.
     const later = await misled(it, cache, mac, 90_000)
     t.log(`within a minute and a half, by address: ${later.join(", ")} ms`)
     t.true(Math.max(...later) <= 3_000, `for ${later.join(", ")} ms`)

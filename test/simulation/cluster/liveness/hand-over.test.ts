@@ -11,7 +11,7 @@ const own: RankedAddress = { ip: vip, role: "own", ahead: [] }
 const handingOver: RankedAddress = { ip: vip, role: "handing-over", ahead: [] }
 const standby: RankedAddress = { ip: vip, role: "standby", ahead: ["next"] }
 
-function scene(liveness = true) {
+function setUp(liveness = true) {
   const host = new RecordingHost()
   const segment = new SegmentLiveness(host, { session: 1, clockOffsetMs: 0 })
   const desired = (...addresses: readonly RankedAddress[]): SegmentConfig => ({
@@ -23,7 +23,7 @@ function scene(liveness = true) {
     conflictPolicy: "defend",
   })
   return {
-    tell: (...addresses: readonly RankedAddress[]) => segment.update(desired(...addresses)),
+    publish: (...addresses: readonly RankedAddress[]) => segment.update(desired(...addresses)),
     adopt: (adopt: AnswerOverrides, ...addresses: readonly RankedAddress[]) =>
       segment.update(desired(...addresses), undefined, adopt),
     claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
@@ -41,14 +41,14 @@ for (const [name, after] of [
   ["a node that comes second now", standby],
 ] as const)
   for (const liveness of [true, false])
-    test(`${name} answers until the next leader is heard${liveness ? "" : ", with MetalLB's speakers in the ring"}`, (t) => {
-      const it = scene(liveness)
-      it.tell(own)
-      it.tell(after)
+    test(`${name} answers until the next leader announces${liveness ? "" : ", with MetalLB's speakers in the ring"}`, (t) => {
+      const it = setUp(liveness)
+      it.publish(own)
+      it.publish(after)
       t.true(it.handsOver())
       it.pass(300)
       // An unrelated update repeats the address.
-      it.tell(after)
+      it.publish(after)
       t.true(it.handsOver())
       it.claim(mac.next)
       it.pass(49)
@@ -57,16 +57,16 @@ for (const [name, after] of [
       t.false(it.handsOver() || it.takes())
       t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, to: "next", mac: mac.next, afterMs: 300 }])
       t.false(it.announced())
-      it.tell(after)
+      it.publish(after)
       t.false(it.handsOver() || it.takes())
     })
 
 test("a hand-over times out after two seconds, despite further updates", (t) => {
-  const it = scene()
-  it.tell(own)
-  it.tell(handingOver)
+  const it = setUp()
+  it.publish(own)
+  it.publish(handingOver)
   it.pass(1500)
-  it.tell(handingOver)
+  it.publish(handingOver)
   it.pass(499)
   t.true(it.handsOver())
   it.pass(2)
@@ -74,10 +74,10 @@ test("a hand-over times out after two seconds, despite further updates", (t) => 
   t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, afterMs: 2000 }])
 })
 
-test("a better node came back and is slow to begin: a candidate answers for it, up to ten seconds", (t) => {
-  const it = scene()
-  it.tell(own)
-  it.tell(standby)
+test("a candidate answers for up to ten seconds for a better node that is slow to start", (t) => {
+  const it = setUp()
+  it.publish(own)
+  it.publish(standby)
   it.pass(9999)
   t.true(it.handsOver())
   it.pass(2)
@@ -85,55 +85,55 @@ test("a better node came back and is slow to begin: a candidate answers for it, 
 })
 
 test("an announcement from an unknown MAC ends a hand-over", (t) => {
-  const it = scene()
-  it.tell(own)
-  it.tell(handingOver)
+  const it = setUp()
+  it.publish(own)
+  it.publish(handingOver)
   it.claim(mac.stranger)
   it.pass(51)
   t.false(it.handsOver())
   t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, mac: mac.stranger, afterMs: 0 }])
 })
 
-test("our own announcement, which the segment sends back, is not the next leader's", (t) => {
-  const it = scene()
-  it.tell(own)
-  it.tell(handingOver)
+test("a node's own announcement, reflected by the segment, does not end a hand-over", (t) => {
+  const it = setUp()
+  it.publish(own)
+  it.publish(handingOver)
   it.claim(mac.us)
   it.pass(100)
   t.true(it.handsOver())
 })
 
 test("an address that was not answered is not handed over", (t) => {
-  const it = scene()
-  it.tell(handingOver)
+  const it = setUp()
+  it.publish(handingOver)
   t.false(it.handsOver() || it.takes())
-  const other = scene()
-  other.tell(standby)
-  other.tell(handingOver)
+  const other = setUp()
+  other.publish(standby)
+  other.publish(handingOver)
   t.false(other.handsOver() || other.takes())
 })
 
 test("an address that was taken over is handed over too", (t) => {
-  const it = scene()
+  const it = setUp()
   it.adopt({ taken: new Set([vip]), yielded: new Set() }, standby)
   t.true(it.handsOver(), "it answers until the detector has a verdict")
-  it.tell(handingOver)
+  it.publish(handingOver)
   t.true(it.handsOver())
 })
 
 test("an announcement just before the election result ends the hand-over", (t) => {
-  const it = scene()
-  it.tell(own)
+  const it = setUp()
+  it.publish(own)
   it.claim(mac.next)
   it.pass(100)
-  it.tell(handingOver)
+  it.publish(handingOver)
   t.true(it.handsOver())
   it.pass(101)
   t.false(it.handsOver() || it.announced())
   t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, to: "next", mac: mac.next, afterMs: 50 }])
-  // A claim that nothing explains is contradicted.
-  const other = scene()
-  other.tell(own)
+  // An unexplained claim is contradicted.
+  const other = setUp()
+  other.publish(own)
   other.claim(mac.next)
   other.pass(149)
   t.false(other.announced())
@@ -142,17 +142,17 @@ test("an announcement just before the election result ends the hand-over", (t) =
 })
 
 test("a removed address is not handed over", (t) => {
-  const it = scene()
-  it.tell(own)
-  it.tell()
+  const it = setUp()
+  it.publish(own)
+  it.publish()
   t.false(it.handsOver())
 })
 
 test("an address that returns during its hand-over is answered without a gap", (t) => {
-  const it = scene()
-  it.tell(own)
-  it.tell(handingOver)
-  it.tell(own)
+  const it = setUp()
+  it.publish(own)
+  it.publish(handingOver)
+  it.publish(own)
   t.false(it.handsOver() || it.yields())
   it.pass(5000)
   t.false(it.yields())
@@ -160,7 +160,7 @@ test("an address that returns during its hand-over is answered without a gap", (
 })
 
 test("a restarted watch continues a hand-over", (t) => {
-  const it = scene()
+  const it = setUp()
   it.adopt({ taken: new Set(), yielded: new Set(), handingOver: new Set([vip]) }, handingOver)
   t.true(it.handsOver())
   it.pass(2001)

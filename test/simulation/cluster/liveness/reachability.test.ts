@@ -12,7 +12,7 @@ import { type Cluster, cluster as speakers, type Options } from "../../../suppor
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const key = "default/web-0"
 
-/** A switch port that lets its host speak only for the host's own address, as long as `guards` says so. */
+/** Simulates a switch port that passes only packets for the host's own address, while `guards` returns true. */
 function behindGuard(environment: Environment, guards: () => boolean): Environment {
   return {
     ...environment,
@@ -65,12 +65,12 @@ test("lost replies set the condition, and recovery clears it", async (t) => {
   t.deepEqual(
     condition(it),
     { status: "False", reason: "RepliesLost", message: lost.replace("probably ", "") },
-    "the node itself has said that it replies",
+    "the node itself has reported that it replies",
   )
   t.deepEqual(
     events(it).map(({ message }) => message),
     [lost],
-    "said once",
+    "reported once",
   )
   it.guard(false)
   await it.sim.runFor(20_000)

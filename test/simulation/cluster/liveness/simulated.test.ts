@@ -6,16 +6,16 @@ import { type Cluster, cluster, type Options, web } from "../../../support/liven
 
 const seeds = [1, 2, 3, 4, 5, 6]
 
-async function bySeed(options: Options, story: (it: Cluster, seed: number) => Promise<void>): Promise<void> {
+async function bySeed(options: Options, body: (it: Cluster, seed: number) => Promise<void>): Promise<void> {
   for (const seed of seeds) {
     const it = cluster(seed, options)
     await it.settled()
     await it.answeredBy("charlie", 1000)
-    await story(it, seed)
+    await body(it, seed)
   }
 }
 
-test("the leader's speaker is killed: its machine refuses connections, and the next one answers", async (t) => {
+test("the next candidate answers when the leader's speaker is killed and its port refuses connections", async (t) => {
   await bySeed({}, async (it, seed) => {
     it.sim.network.killProcess("charlie")
     const tookMs = await it.answeredBy("bravo", 1000)
@@ -58,7 +58,7 @@ test("if the first two candidates die at once, the third answers", async (t) => 
   })
 })
 
-test("a speaker that hangs is replaced, and takes its address back when it moves again", async (t) => {
+test("a hung speaker is replaced, and takes its address back when it resumes", async (t) => {
   await bySeed({}, async (it, seed) => {
     it.sim.network.pause("charlie", "process")
     const tookMs = await it.answeredBy("bravo", 3000)
@@ -94,7 +94,7 @@ test("pauses of 300 ms and 5 % loss cause no take-over", async (t) => {
         counts.push(status?.liveness?.report?.counts)
       }
       const sum = (what: "pauses" | "probesMissed") => counts.reduce((all, one) => all + (one?.[what] ?? 0), 0)
-      t.true(sum("pauses") > 0, "who slept has noticed")
+      t.true(sum("pauses") > 0, "the paused node has noticed its pause")
       t.true(sum("probesMissed") > 0, "there was something to be wrong about")
     }
   }
@@ -109,7 +109,7 @@ test("an isolated node takes nothing over", async (t) => {
   })
 })
 
-test("gossip is split while the segment is whole: one answers, and both nodes and MACs are named", async (t) => {
+test("in a gossip partition on an intact segment, one node answers, and both nodes and MACs are reported", async (t) => {
   await bySeed({}, async (it, seed) => {
     it.cutGossip("charlie")
     const fromMs = it.sim.nowMs()
@@ -135,7 +135,7 @@ test("gossip is split while the segment is whole: one answers, and both nodes an
   })
 })
 
-test("while one member does not take part, gossip alone decides", async (t) => {
+test("gossip alone decides while a member sends no heartbeats", async (t) => {
   const it = cluster(1, { plainHosts: ["alpha"] })
   await it.settled()
   await it.answeredBy("charlie", 1000)
@@ -161,15 +161,15 @@ test("an address conflict is defended once in ten seconds, and reported", async 
     it.client.claim(web)
     await it.sim.runFor(500)
   }
-  const told = it.logged("conflict")
+  const conflicts = it.logged("conflict")
   t.deepEqual(
-    told.map(({ host, fields }) => [host, fields["mac"], fields["answer"]]),
+    conflicts.map(({ host, fields }) => [host, fields["mac"], fields["answer"]]),
     [
       ["charlie", mac, "defended"],
       ["charlie", mac, "defended"],
     ],
   )
-  t.true((told[1]?.atMs ?? 0) - (told[0]?.atMs ?? 0) >= 10_000)
+  t.true((conflicts[1]?.atMs ?? 0) - (conflicts[0]?.atMs ?? 0) >= 10_000)
   const event = it.api.events.find(({ reason }) => reason === "addressConflict")
   t.is(event?.type, "Warning")
   t.regex(
@@ -214,7 +214,7 @@ test("an IPv6 address fails over and returns", async (t) => {
       [[address, leader, "process-dead"]],
       `seed ${seed}`,
     )
-    // The old leader's advertisement is heard, and the address goes back.
+    // The old leader's advertisement is received, and the address returns to it.
     it.start(leader)
     await it.sim.runFor(5000)
     t.deepEqual(
@@ -234,7 +234,7 @@ test("a graceful shutdown causes no take-over and no contest", async (t) => {
   })
 })
 
-test("a gossip thread that dies on the one who took over changes nothing", async (t) => {
+test("a gossip thread crash on the node that took over changes nothing", async (t) => {
   await bySeed({}, async (it) => {
     it.sim.network.killProcess("charlie")
     await it.answeredBy("bravo", 1000)
@@ -246,7 +246,7 @@ test("a gossip thread that dies on the one who took over changes nothing", async
   })
 })
 
-test("a watch that crashes takes no address away", async (t) => {
+test("a crash of the watch actor removes no address", async (t) => {
   await bySeed({}, async (it, seed) => {
     it.sim.network.killProcess("charlie")
     await it.answeredBy("bravo", 1000)

@@ -24,7 +24,7 @@ const key = "default/web-0"
 const condition = ({ api }: Cluster): ServiceCondition | undefined =>
   api.services.get(key)?.conditions?.[splitBrainCondition.type]
 const events = ({ api }: Cluster) => api.events.filter(({ reason }) => reason === "splitBrain")
-/** Statuses in the order in which they came about. */
+/** Returns the statuses in chronological order. */
 function history({ api }: Cluster): readonly string[] {
   const all = api.conditionSets.flatMap(({ services }) => services.get(key)?.condition.status ?? [])
   return all.filter((status, i) => status !== all[i - 1])
@@ -32,7 +32,7 @@ function history({ api }: Cluster): readonly string[] {
 const other: ServiceCondition = { status: "True", reason: "Fine", message: "of somebody else" }
 
 for (const seed of [1, 2]) {
-  test(`gossip is split: said in the words of the Event for as long as it lasts, then healed (seed ${seed})`, async (t) => {
+  test(`a gossip partition sets the condition with the Event's message until it heals (seed ${seed})`, async (t) => {
     const it = cluster(seed)
     await it.settled()
     await it.answeredBy("charlie", 1000)
@@ -41,11 +41,11 @@ for (const seed of [1, 2]) {
     t.deepEqual(it.api.conditionSets, [], "without a split nothing is written")
     it.cutGossip("charlie")
     await it.sim.runFor(40_000)
-    const told = condition(it)
-    t.like(told, { status: "True", reason: "GossipSplit" })
+    const reported = condition(it)
+    t.like(reported, { status: "True", reason: "GossipSplit" })
     t.true(
-      events(it).some(({ message }) => message === told?.message),
-      told?.message,
+      events(it).some(({ message }) => message === reported?.message),
+      reported?.message,
     )
     await it.sim.runFor(150_000)
     t.deepEqual(history(it), ["True"], "it does not come and go")
@@ -60,7 +60,7 @@ for (const seed of [1, 2]) {
     t.is(it.api.conditionSets.length, sets)
   })
 
-  test(`the one that had the address dies during the split: no two nodes any more (seed ${seed})`, async (t) => {
+  test(`the condition clears if the previous holder dies during the partition (seed ${seed})`, async (t) => {
     const it = cluster(seed)
     await it.settled()
     await it.answeredBy("charlie", 1000)
@@ -73,7 +73,7 @@ for (const seed of [1, 2]) {
     t.like(condition(it), { status: "False", reason: "Healed" })
   })
 
-  test(`both halves of a cut segment announce: said by one of them, and healed with it (seed ${seed})`, async (t) => {
+  test(`when both halves of a cut segment announce, the split is reported until it heals (seed ${seed})`, async (t) => {
     const it = cluster(seed, {
       witness: (nowMs) => ({ store: new MemoryWitness(nowMs).store(), onSplit: "settle" }),
     })
@@ -81,9 +81,9 @@ for (const seed of [1, 2]) {
     await it.answeredBy("charlie", 1000)
     for (const name of ["alpha", "bravo"]) it.sim.network.partition("charlie", name)
     await it.sim.runFor(120_000)
-    const told = condition(it)
-    t.like(told, { status: "True", reason: "BothAnnounce" })
-    t.true(events(it).some(({ message }) => message === told?.message))
+    const reported = condition(it)
+    t.like(reported, { status: "True", reason: "BothAnnounce" })
+    t.true(events(it).some(({ message }) => message === reported?.message))
     it.sim.network.heal()
     await it.sim.runFor(150_000)
     t.like(condition(it), { status: "False", reason: "Healed" })

@@ -1,4 +1,4 @@
-// externalTrafficPolicy Local: a node that has just got its first Pod has no rules of kube-proxy for it yet.
+// With externalTrafficPolicy Local, a node that has just got its first Pod has no kube-proxy rules for it yet.
 import test from "ava"
 import { endpoints } from "../../../support/announcer/facts.ts"
 import { put } from "../../../support/speaker/harness.ts"
@@ -6,7 +6,7 @@ import { cluster, web } from "../../../support/liveness/cluster.ts"
 
 const key = "default/web-0"
 
-test("the node before answers until kube-proxy has had time for its rules, and nobody falls silent", async (t) => {
+test("the previous node answers without a gap until kube-proxy has had time to install its rules", async (t) => {
   const it = cluster(1)
   put(it.api, "web-0", web, { externalTrafficPolicy: "Local" })
   it.api.putEndpoints({ ...endpoints("bravo"), key })
@@ -27,7 +27,7 @@ test("the node before answers until kube-proxy has had time for its rules, and n
   )
 })
 
-test("a node that has the only Pod left answers at once", async (t) => {
+test("a node with the only remaining Pod answers at once", async (t) => {
   const it = cluster(2)
   put(it.api, "web-0", web, { externalTrafficPolicy: "Local" })
   it.api.putEndpoints({ ...endpoints("bravo"), key })
