@@ -174,7 +174,7 @@ function readSources(text: string | undefined, addError: AddError): readonly str
   return parts.flatMap((part) => {
     const prefix = parsePrefix(part)
     if (prefix?.text === part) return [part]
-    const problem = prefix === undefined ? "is not a prefix" : `has host bits set (did you mean ${prefix.text}?)`
+    const problem = prefix === undefined ? "is not a prefix" : `has host bits set; use ${prefix.text}`
     addError(field, `invalid ${apiGroup}/import-sources: "${part}" ${problem}`)
     return []
   })

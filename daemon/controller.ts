@@ -200,6 +200,7 @@ export async function runController(context: DaemonContext): Promise<number> {
       async beforeStop() {
         await lead.stop()
         await history.stopping()
+        await webhooks?.drain()
       },
     })
   } finally {

@@ -1,3 +1,4 @@
+import { setTimeout } from "node:timers/promises"
 import type { KeyPair } from "../kubernetes/certificates/certificates.ts"
 import { rotateCertificates } from "../kubernetes/certificates/rotation.ts"
 import type { Cluster } from "../kubernetes/client/cluster.ts"
@@ -32,8 +33,16 @@ export interface WebhookServer {
   readonly metrics: (to: MetricsExporter) => void
   /** Returns the metrics of the certificate rotator. */
   readonly work: () => readonly WorkQueueMetrics[]
+  /** In a Pod, keeps serving until the webhook's Service has stopped sending requests here. Call it after SIGTERM. */
+  readonly drain: () => Promise<void>
   readonly stop: () => Promise<void>
 }
+
+/**
+ * Kubernetes sends SIGTERM before kube-proxy has removed the Pod from its Service. A request that fails in between would
+ * abort, for example, the Helm rollback that is stopping this Pod.
+ */
+const drainMs = 3_000
 
 // The API server sends an object together with its old version, and a list of BGPPeers to convert may be larger still.
 const bodyLimitBytes = 16 * 1024 * 1024
@@ -80,6 +89,7 @@ export function startWebhooks(
       )
     },
     work: () => (rotation ? [toWorkQueueMetrics("cert-rotator", rotation.counts())] : []),
+    drain: () => setTimeout(process.env["KUBERNETES_SERVICE_HOST"] === undefined ? 0 : drainMs),
     stop: () => certificates.stop(),
   }
 }

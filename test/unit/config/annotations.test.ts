@@ -184,7 +184,7 @@ for (const [annotations, spec, text] of [
   [
     { "troupe.dev/import-prefixes": "::/0", "troupe.dev/import-sources": "10.244.1.1/24" },
     {},
-    'invalid troupe.dev/import-sources: "10.244.1.1/24" has host bits set (did you mean 10.244.1.0/24?)',
+    'invalid troupe.dev/import-sources: "10.244.1.1/24" has host bits set; use 10.244.1.0/24',
   ],
   [
     { "troupe.dev/import-prefixes": "::/0" },
