@@ -2,7 +2,6 @@ import type { ClusterApi } from "../config/cluster-api.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { allocatorActor } from "./allocator/allocator.ts"
-import type { AllocatorMessage } from "./allocator/messages.ts"
 import { statusWriterActor } from "./allocator/writer.ts"
 import { apiActor } from "./api.ts"
 import type { HistoryCommand } from "./history/messages.ts"
@@ -22,9 +21,6 @@ export interface ControllerConfig extends Pick<AllocatorConfig, "retention" | "p
   /** Returns true if this controller is the leader. Called at each start. Absent without leader election. */
   readonly leading?: () => boolean
 }
-
-/** The messages of `/controller/allocator`. */
-export type ControllerMessage = AllocatorMessage
 
 /** The messages of `/controller`. Both are idempotent. */
 export type ControllerCommand =

@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../config/facts.ts"
-import type { Check, CheckResult, CheckSummary } from "./summary.ts"
+import type { CheckOutcome, CheckResult, CheckSummary } from "./summary.ts"
 
 /** The verdict on one Service. This is the JSON output of `troupe diagnose`. */
 export interface Diagnosis {
@@ -15,7 +15,7 @@ export interface Diagnosis {
   readonly certainty?: "certain" | "probable"
   /** The checks, summarized along the path of a client's packet. */
   readonly steps: readonly DiagnosisStep[]
-  readonly checks: readonly (Check & CheckSubject & { readonly step: StepName })[]
+  readonly checks: readonly (CheckOutcome & CheckSubject & { readonly step: StepName })[]
   /** Further evidence, as sentences. */
   readonly evidence: readonly string[]
   /** Explanations that the probes cannot tell apart, with the commands that can. */
@@ -57,7 +57,7 @@ export interface CheckSubject {
 }
 
 /** A check of one part of a Service. */
-export interface ServiceCheck extends Check, CheckSubject {
+export interface ServiceCheck extends CheckOutcome, CheckSubject {
   /** Set if the check failed. */
   readonly finding?: DiagnosisFinding
 }

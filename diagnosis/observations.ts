@@ -84,7 +84,7 @@ export interface InterfacesObservation {
   /** The neighbor entries on these interfaces. */
   readonly neighbours: readonly ObservedNeighbor[]
   /** The number of neighbor entries that were omitted because of the size limit. */
-  readonly neighboursLeftOut: number
+  readonly omittedNeighbours: number
 }
 
 /** The state and settings of one network interface of a node. */
@@ -236,7 +236,7 @@ export interface IngressInterface {
   /** IPv4 prefixes, the longest first, so the first match applies. */
   readonly sources: readonly SourceRoute[]
   /** The number of routes that were omitted because of the size limit. */
-  readonly sourcesLeftOut: number
+  readonly omittedSources: number
 }
 
 /** How a node treats packets from one source prefix, and how it routes the replies. */
@@ -254,7 +254,7 @@ export interface SourceRoute {
 export interface EndpointsObservation {
   readonly endpoints: readonly ObservedEndpoint[]
   /** The number of endpoint ports beyond the probe limit. */
-  readonly leftOut: number
+  readonly omitted: number
 }
 
 /** The result of connecting to one TCP port of an endpoint. */

@@ -4,7 +4,7 @@ import { exitCode } from "../common/exit-code.ts"
 export type CheckResult = "passed" | "failed" | "unknown" | "not-applicable"
 
 /** One thing that was checked: a port of an address on a node, a BGP session, a controller. */
-export interface Check {
+export interface CheckOutcome {
   readonly result: CheckResult
   /** What was observed, or why nothing could be. One statement, without a final period. */
   readonly message: string
@@ -34,8 +34,8 @@ const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCo
  * Computes the verdict for `diagnose`, `status`, `top` and the web page. One failed check gives `broken`. The state `works`
  * requires that every applicable check passed, and that there is at least one.
  */
-export function summarizeChecks(checks: readonly Check[]): CheckSummary {
-  const messagesOf = (some: readonly Check[]) => [...new Set(some.map(({ message }) => message))]
+export function summarizeChecks(checks: readonly CheckOutcome[]): CheckSummary {
+  const messagesOf = (some: readonly CheckOutcome[]) => [...new Set(some.map(({ message }) => message))]
   const open = checks.filter(({ result }) => result === "unknown")
   const failed = messagesOf(checks.filter(({ result }) => result === "failed"))
   const unknown = messagesOf(open.filter(({ untestable }) => untestable === undefined))

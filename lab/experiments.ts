@@ -1,5 +1,5 @@
 import { UserError } from "../common/user-error.ts"
-import type { Experiments } from "../ui/web/content.ts"
+import type { FaultInjector } from "../ui/web/content.ts"
 import type { Experiment } from "../ui/model/view-model.ts"
 import { waitForArpReply } from "./actions.ts"
 import type { Lab } from "./lab.ts"
@@ -10,7 +10,7 @@ import { isOnLabSegment, getServiceIps } from "./observe.ts"
 const failoverTimeoutMs = 15_000
 
 /** Returns the failures that the lab's page can inject: a killed speaker, a cut link, and cut gossip. */
-export function createFaultInjector(lab: Lab): Experiments {
+export function createFaultInjector(lab: Lab): FaultInjector {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout
 

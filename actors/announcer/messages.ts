@@ -105,7 +105,7 @@ export interface ElectionPoliciesStatus {
 export interface WitnessStatus extends Omit<WitnessReport, "kind"> {
   readonly onSplit: SplitBrainAction
   /** The addresses that this node yields to a newer claim. */
-  readonly left: readonly string[]
+  readonly yielded: readonly string[]
 }
 
 export interface LivenessStatus {

@@ -107,7 +107,7 @@ function policiesStatus({ view, sticky }: AnnouncerState): ElectionPoliciesStatu
 function witnessStatus({ config, witness }: AnnouncerState): WitnessStatus | undefined {
   if (config.witness === undefined || witness.report === undefined) return undefined
   const { kind: _, ...report } = witness.report
-  return { ...report, onSplit: config.witness.onSplit, left: [...witness.yielded] }
+  return { ...report, onSplit: config.witness.onSplit, yielded: [...witness.yielded] }
 }
 
 function gossipOf({ config, members }: AnnouncerState): SpeakerStatus["gossip"] {

@@ -34,7 +34,7 @@ interface FrrState {
   readonly isConfigured: boolean
   /** The configuration last sent to FRR, including routers that are being removed. */
   readonly lastSent: FrrConfiguration
-  readonly leftOut: ReadonlyMap<string, string>
+  readonly skippedPeers: ReadonlyMap<string, string>
   readonly status: FrrStatus
   readonly known: FrrSessionHistories
   readonly subscriber: ActorRef<BgpReport> | undefined
@@ -64,7 +64,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       table: new PeerTable(),
       isConfigured: false,
       lastSent: emptyConfiguration,
-      leftOut: new Map(),
+      skippedPeers: new Map(),
       status: emptyStatus,
       known: new Map(),
       subscriber: undefined,
@@ -103,21 +103,21 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
 }
 
 function setPeers(state: FrrState, peers: readonly DesiredPeer[], context: Context<Message>): FrrState {
-  const { configuration, leftOut } = buildFrrConfiguration(peers)
-  for (const [name, reason] of leftOut)
-    if (state.leftOut.get(name) !== reason)
+  const { configuration, skippedPeers } = buildFrrConfiguration(peers)
+  for (const [name, reason] of skippedPeers)
+    if (state.skippedPeers.get(name) !== reason)
       context.log.error("failed to create BGP session", { op: "connect", name, error: reason })
   const configured = state.isConfigured || peers.length > 0
   const leaving = findRemovedRouters(state.lastSent, configuration)
   if (leaving.length > 0) context.timers.set("leave", leaveWithinMs, { kind: "routers-left" })
   const lastSent = { ...configuration, routers: [...configuration.routers, ...leaving] }
   state.host.desire(configured ? lastSent : undefined)
-  return updateSessions({ ...state, peers, lastSent, leftOut, isConfigured: configured }, context)
+  return updateSessions({ ...state, peers, lastSent, skippedPeers, isConfigured: configured }, context)
 }
 
 function updateSessions(state: FrrState, context: Context<Message>): FrrState {
-  const { peers = [], status, leftOut, known: before } = state
-  const known = updateSessionHistories(before, peers, status, leftOut, context.environment.clock.wallMs())
+  const { peers = [], status, skippedPeers, known: before } = state
+  const known = updateSessionHistories(before, peers, status, skippedPeers, context.environment.clock.wallMs())
   for (const { name, session } of peers) {
     const [was, is] = [before.get(name)?.state, known.get(name)?.state]
     const fields = { peer: session.address, localASN: session.myASN, peerASN: session.peerASN }

@@ -13,7 +13,7 @@ import type { DesiredPeer, RouteGroup } from "../session/messages.ts"
 export interface FrrConfigurationResult {
   readonly configuration: FrrConfiguration
   /** The reason for each omitted peer, by name. */
-  readonly leftOut: ReadonlyMap<string, string>
+  readonly skippedPeers: ReadonlyMap<string, string>
 }
 
 /**
@@ -21,7 +21,7 @@ export interface FrrConfigurationResult {
  * that setting.
  */
 export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrConfigurationResult {
-  const leftOut = new Map<string, string>()
+  const skippedPeers = new Map<string, string>()
   const routers = new Map<string, FrrRouter & { readonly neighbours: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
   for (const peer of peers) {
@@ -34,7 +34,7 @@ export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrConfigu
           ? `${apiGroup}/passive: the FRR backends do not accept inbound connections`
           : validateFrrNeighbour(neighbour, peer.session)
     if (reason !== undefined) {
-      leftOut.set(peer.name, reason)
+      skippedPeers.set(peer.name, reason)
       continue
     }
     const asn = peer.frr?.myASN ?? peer.session.myASN
@@ -43,7 +43,7 @@ export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrConfigu
     if (known !== undefined) known.neighbours.push(neighbour)
     else routers.set(key, omitUndefined({ asn, id, vrf, neighbours: [neighbour] }))
   }
-  return { configuration: { routers: [...routers.values()], bfdProfiles: [...profiles.values()] }, leftOut }
+  return { configuration: { routers: [...routers.values()], bfdProfiles: [...profiles.values()] }, skippedPeers }
 }
 
 /**

@@ -42,7 +42,7 @@ export interface ProbeSubject {
   /** TCP and UDP ports. */
   readonly ports: readonly ServicePort[]
   readonly endpoints: readonly EndpointTarget[]
-  readonly endpointsLeftOut: number
+  readonly omittedEndpoints: number
   /** The node that should answer ARP and NDP, if one is known. */
   readonly leader?: AnnouncingNode
   /** The addresses of the node for the `nextHop` probe. */

@@ -29,7 +29,7 @@ export function buildProbeSubject(
     addresses: known.addresses.slice(0, maxAddresses),
     ports: known.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),
     endpoints: endpoints.slice(0, maxEndpoints),
-    endpointsLeftOut: Math.max(0, endpoints.length - maxEndpoints),
+    omittedEndpoints: Math.max(0, endpoints.length - maxEndpoints),
     leader: leaderOf(known, targets, members, nodes, nodeName),
     nextHopAddresses: nodes.get(targets.nextHop ?? "")?.internalIPs ?? [],
     sessions,

@@ -7,10 +7,10 @@ export interface LastServiceReport {
   readonly findings: readonly ServiceFinding[]
   readonly atMs: number
   /** The number of findings that did not fit. */
-  readonly left: number
+  readonly omittedCount: number
 }
 
-export const noServiceReport: LastServiceReport = { findings: [], atMs: Number.NEGATIVE_INFINITY, left: 0 }
+export const noServiceReport: LastServiceReport = { findings: [], atMs: Number.NEGATIVE_INFINITY, omittedCount: 0 }
 
 /** The renewal interval. The controller ignores a report that is not renewed. */
 const repeatReportMs = 15_000
@@ -22,17 +22,17 @@ export function reportFindings(
   { self, nowMs, api, log }: ReportContext,
 ): LastServiceReport {
   const findings = all.slice(0, maxServiceFindings)
-  const left = all.length - findings.length
-  if (left > 0 && before.left === 0)
+  const omittedCount = all.length - findings.length
+  if (omittedCount > 0 && before.omittedCount === 0)
     log.warn("the ServiceReport is full; some affected Services are omitted", {
       event: "serviceReport",
       reported: findings.length,
-      left,
+      omittedCount,
     })
   const isDue = findings.length > 0 && nowMs - before.atMs >= repeatReportMs
-  if (!isDue && isDeepStrictEqual(findings, before.findings)) return { ...before, left }
+  if (!isDue && isDeepStrictEqual(findings, before.findings)) return { ...before, omittedCount }
   api.reportServices({ nodeName: self, findings })
-  return { findings, atMs: nowMs, left }
+  return { findings, atMs: nowMs, omittedCount }
 }
 
 interface ReportContext {

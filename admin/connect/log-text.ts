@@ -2,7 +2,7 @@
 export async function readTail(
   stream: AsyncIterable<Uint8Array>,
   limitBytes: number,
-): Promise<{ readonly text: string; readonly leftOutBytes: number }> {
+): Promise<{ readonly text: string; readonly omittedBytes: number }> {
   let kept: Uint8Array[] = []
   let bytes = 0
   let total = 0
@@ -18,12 +18,12 @@ export async function readTail(
   }
   const tail = Buffer.concat(kept).subarray(-limitBytes)
   const text = tail.toString("utf8")
-  if (total <= limitBytes) return { text, leftOutBytes: 0 }
+  if (total <= limitBytes) return { text, omittedBytes: 0 }
   // Start at the first complete line.
   const begin = text.indexOf("\n") + 1
-  return { text: text.slice(begin), leftOutBytes: total - Buffer.byteLength(text.slice(begin)) }
+  return { text: text.slice(begin), omittedBytes: total - Buffer.byteLength(text.slice(begin)) }
 }
 
 /** Returns the text, preceded by a note if bytes were left out. */
-export const withTruncationNote = ({ text, leftOutBytes }: Awaited<ReturnType<typeof readTail>>): string =>
-  leftOutBytes === 0 ? text : `[${leftOutBytes} bytes before this are left out]\n${text}`
+export const withTruncationNote = ({ text, omittedBytes }: Awaited<ReturnType<typeof readTail>>): string =>
+  omittedBytes === 0 ? text : `[${omittedBytes} bytes before this are left out]\n${text}`

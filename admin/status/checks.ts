@@ -1,21 +1,27 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import type { Check } from "../../diagnosis/summary.ts"
+import type { CheckOutcome } from "../../diagnosis/summary.ts"
 import { formatList } from "../../diagnosis/text.ts"
 
 /** Checks the speakers' own status reports. Identical problems are merged into one check. A drain is not a failure. */
-export function checkSpeakers(statuses: readonly SpeakerStatus[], silent: Iterable<string> = []): readonly Check[] {
+export function checkSpeakers(
+  statuses: readonly SpeakerStatus[],
+  silent: Iterable<string> = [],
+): readonly CheckOutcome[] {
   const problems = statuses.flatMap((status) => problemsOf(status).map((text) => ({ node: status.node, text })))
   return [
     ...[...Map.groupBy(problems, ({ text }) => text)].map(
-      ([text, all]): Check => ({ result: "failed", message: `${formatList(all.map(({ node }) => node))}: ${text}` }),
+      ([text, all]): CheckOutcome => ({
+        result: "failed",
+        message: `${formatList(all.map(({ node }) => node))}: ${text}`,
+      }),
     ),
     ...statuses.map(
-      ({ node, synced }): Check =>
+      ({ node, synced }): CheckOutcome =>
         synced
           ? { result: "passed", message: `the speaker on ${node} is running` }
           : { result: "unknown", message: `the speaker on ${node} has not completed its initial sync` },
     ),
-    ...[...silent].map((message): Check => ({ result: "unknown", message })),
+    ...[...silent].map((message): CheckOutcome => ({ result: "unknown", message })),
   ]
 }
 

@@ -1,5 +1,5 @@
 import { diagnose } from "../../diagnosis/diagnose.ts"
-import type { Check } from "../../diagnosis/summary.ts"
+import type { CheckOutcome } from "../../diagnosis/summary.ts"
 import { describeGossipCuts } from "../../diagnosis/warnings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import type { GatheredCluster } from "../diagnose/gather.ts"
@@ -16,7 +16,7 @@ const controllerChecks = {
 /** Checks the state of the Services, the configuration, the controller and the speakers. `scope` names them for the summary. */
 export function checkCluster(gathered: GatheredCluster): {
   readonly scope: string
-  readonly checks: readonly Check[]
+  readonly checks: readonly CheckOutcome[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
   const { services, getInput, configurationErrors, gossipCuts } = buildDiagnosisIndex(gathered)
@@ -36,7 +36,7 @@ export function checkCluster(gathered: GatheredCluster): {
   return {
     scope: `${pluralize(diagnoses.length, "Service")}, ${pluralize(statuses.length, "speaker")}, the controller and the configuration`,
     checks: [
-      ...failures.map((message): Check => ({ result: "failed", message })),
+      ...failures.map((message): CheckOutcome => ({ result: "failed", message })),
       controllerChecks[controller],
       ...checkSpeakers(statuses, unreachable === undefined ? silent.values() : [unreachable]),
     ],

@@ -94,10 +94,10 @@ function policiesText({ state, reason, claims }: ElectionPoliciesStatus): string
   return `by policy, ${claims} addresses claimed`
 }
 
-function witnessText({ displayUrl, up, claims, conflicts, left }: WitnessStatus): string {
+function witnessText({ displayUrl, up, claims, conflicts, yielded }: WitnessStatus): string {
   if (up !== true) return `${displayUrl} ${up === undefined ? "has not answered yet" : "does not answer"}`
   const also = conflicts.map(({ ip, node }) => `${ip} announced by ${node} too`)
-  return [`${claims} addresses claimed at ${displayUrl}`, ...also, ...left.map((ip) => `${ip} yielded`)].join("; ")
+  return [`${claims} addresses claimed at ${displayUrl}`, ...also, ...yielded.map((ip) => `${ip} yielded`)].join("; ")
 }
 
 function connectionText(synced: boolean, connection: SpeakerStatus["connection"]): string {

@@ -79,14 +79,6 @@ export class FieldSet {
     return result
   }
 
-  /** Returns only the subtree at the top-level `step`. */
-  getSubtree(step: string): FieldSet {
-    const result = new FieldSet()
-    const child = this.children.get(step)
-    if (child !== undefined) result.children.set(step, child)
-    return result
-  }
-
   *paths(prefix: readonly string[] = []): Generator<readonly string[]> {
     if (this.member && prefix.length > 0) yield prefix
     for (const [step, child] of this.children) yield* child.paths([...prefix, step])

@@ -12,7 +12,7 @@ export interface SupportArchive {
   addLast(name: string, content: string): Promise<void>
   /** Resolves when everything is written. Rejects if the output fails. */
   finish(): Promise<void>
-  counts(): { readonly files: number; readonly bytes: number; readonly leftOut: readonly string[] }
+  counts(): { readonly files: number; readonly bytes: number; readonly omitted: readonly string[] }
 }
 
 /** Streams a `.tar.gz` to `output`. `limitBytes` applies before compression. */
@@ -28,7 +28,7 @@ export function startSupportArchive(
   written.catch((error: unknown) => {
     failure = error
   })
-  const leftOut: string[] = []
+  const omitted: string[] = []
   let files = 0
   let bytes = 0
 
@@ -47,7 +47,7 @@ export function startSupportArchive(
   return {
     async add(name, content) {
       if (bytes + Buffer.byteLength(content) > limitBytes) {
-        leftOut.push(name)
+        omitted.push(name)
         return false
       }
       await put(name, content)
@@ -58,6 +58,6 @@ export function startSupportArchive(
       pack.finalize()
       await written
     },
-    counts: () => ({ files, bytes, leftOut }),
+    counts: () => ({ files, bytes, omitted }),
   }
 }

@@ -158,9 +158,9 @@ function request(options: http.RequestOptions): Promise<DebugResult> {
       }),
       (response) => {
         readTail(response, bodyLimitBytes).then(
-          ({ text, leftOutBytes }) =>
+          ({ text, omittedBytes }) =>
             resolve(
-              leftOutBytes > 0
+              omittedBytes > 0
                 ? { failure: `the response exceeds ${bodyLimitBytes} bytes` }
                 : { status: response.statusCode ?? 0, body: text },
             ),

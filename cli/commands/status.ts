@@ -18,7 +18,7 @@ import { gatherCluster } from "../../admin/diagnose/gather.ts"
 import { checkSpeakers } from "../../admin/status/checks.ts"
 import { checkCluster } from "../../admin/status/cluster.ts"
 import { readSpeakerStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
-import { type Check, summarizeChecks } from "../../diagnosis/summary.ts"
+import { type CheckOutcome, summarizeChecks } from "../../diagnosis/summary.ts"
 import { repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
 export interface StatusOptions extends DaemonOptions, WaitOptions {
@@ -27,7 +27,7 @@ export interface StatusOptions extends DaemonOptions, WaitOptions {
 
 interface Report {
   readonly statuses: readonly SpeakerStatus[]
-  readonly checks: readonly Check[]
+  readonly checks: readonly CheckOutcome[]
   /** Names what was checked. */
   readonly scope: string
 }
@@ -119,7 +119,7 @@ export async function runStatusCommand(options: StatusOptions): Promise<number> 
 /** Runs a subcommand. `show` prints the speakers' answers and returns its checks. */
 async function showSpeakers(
   options: StatusOptions,
-  show: (answers: SpeakerStatuses["answers"]) => Promise<readonly Check[]> | readonly Check[],
+  show: (answers: SpeakerStatuses["answers"]) => Promise<readonly CheckOutcome[]> | readonly CheckOutcome[],
   query?: StatusQuery,
 ): Promise<number> {
   await waitUntilHealthy(options, speakerReport)

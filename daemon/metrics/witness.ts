@@ -4,7 +4,7 @@ import type { MetricsExporter } from "./exporter.ts"
 /** Exports the witness metrics, if a witness is configured. */
 export function exportWitnessMetrics(to: MetricsExporter, witness: WitnessStatus | undefined): void {
   if (witness === undefined) return
-  const { up, claims, unclaimed, conflicts, left, counts } = witness
+  const { up, claims, unclaimed, conflicts, yielded: left, counts } = witness
   const gauge = (name: string, help: string, value: number) =>
     to.gauge(`troupe_witness_${name}`, help, [], [[[], value]])
   const counter = (name: string, help: string, value: number) =>

@@ -33,9 +33,9 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
         ? passedCheck(subject, `${all.length} of ${all.length} accept connections on port ${port}`)
         : failedCheck(subject, endpointFailure(input, node, port, all))
     })
-    if (observation.leftOut > 0)
+    if (observation.omitted > 0)
       return [
-        unknownCheck({ node }, `${pluralize(observation.leftOut, "endpoint port")} exceeded the probe limit`),
+        unknownCheck({ node }, `${pluralize(observation.omitted, "endpoint port")} exceeded the probe limit`),
         ...checks,
       ]
     // Terminating endpoints may still serve. The ingress checks show whether they do.

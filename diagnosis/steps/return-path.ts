@@ -81,7 +81,7 @@ function checkClient(
   links: readonly IngressInterface[],
   { address, origin }: DiagnosedClient,
 ): ServiceCheck {
-  if (links.some(({ sourcesLeftOut }) => sourcesLeftOut > 0))
+  if (links.some(({ omittedSources }) => omittedSources > 0))
     return untestableCheck({ node }, "the return path (too many routes)", `${node} has too many routes to check`)
   const routes = links.flatMap((link) => {
     const route = routeTo(link, address)

@@ -10,7 +10,7 @@ import {
   encodeCompressed,
   encodeLabel,
   readLabelHeaderLength,
-  type WrappingError,
+  type EnvelopeError,
 } from "./wrapping.ts"
 
 /**
@@ -19,7 +19,7 @@ import {
  *
  * An encrypted packet starts with its encryption version, so only the configuration shows whether to decrypt it.
  */
-export interface PacketWrapping {
+export interface PacketEncodingOptions {
   readonly label: Uint8Array
   readonly compress: boolean
   readonly checksum: boolean
@@ -39,7 +39,7 @@ export interface PacketSecurity {
 
 export type PacketError =
   | MessageError
-  | WrappingError
+  | EnvelopeError
   | EncryptionError
   | { readonly kind: "wrong-label" }
   | { readonly kind: "nested-too-deep" }
@@ -51,7 +51,7 @@ export interface GossipPacket {
 }
 
 /** Builds a datagram from an encoded message, with the layers that `wrapping` selects. */
-export function encodePacket(message: Uint8Array, wrapping: PacketWrapping): Uint8Array {
+export function encodePacket(message: Uint8Array, wrapping: PacketEncodingOptions): Uint8Array {
   let bytes = message
   if (wrapping.compress) {
     const compressed = encodeCompressed(message)

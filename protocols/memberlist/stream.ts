@@ -15,7 +15,7 @@ import {
   encodeCompressed,
   encodeLabel,
   readLabelHeaderLength,
-  type WrappingError,
+  type EnvelopeError,
 } from "./wrapping.ts"
 
 /**
@@ -27,7 +27,7 @@ import {
  */
 export type StreamDirection = "request" | "reply"
 
-export interface StreamWrapping {
+export interface StreamEncodingOptions {
   readonly direction: StreamDirection
   readonly label: Uint8Array
   readonly compress: boolean
@@ -36,7 +36,7 @@ export interface StreamWrapping {
 
 export type StreamDecodeError =
   | MessageError
-  | WrappingError
+  | EnvelopeError
   | EncryptionError
   | { readonly kind: "wrong-label" }
   | { readonly kind: "encrypted-unexpectedly" }
@@ -44,7 +44,7 @@ export type StreamDecodeError =
   /** The message arrived in so many small chunks that parsing it again for each would be too expensive. */
   | { readonly kind: "too-many-pieces" }
 
-export const encodeStream = (message: StreamMessage, wrapping: StreamWrapping): Uint8Array =>
+export const encodeStream = (message: StreamMessage, wrapping: StreamEncodingOptions): Uint8Array =>
   wrapStream(packStream(message, wrapping.compress), wrapping)
 
 /** Encodes and compresses a message. This is the expensive step, and its result can be cached. */
@@ -54,7 +54,7 @@ export function packStream(message: StreamMessage, compress: boolean): Uint8Arra
 }
 
 /** Encrypts and labels the result of `packStream`, as `wrapping` selects. */
-export function wrapStream(packed: Uint8Array, wrapping: Omit<StreamWrapping, "compress">): Uint8Array {
+export function wrapStream(packed: Uint8Array, wrapping: Omit<StreamEncodingOptions, "compress">): Uint8Array {
   const { direction, label, sealing } = wrapping
   const header = direction === "request" ? encodeLabel(label) : new Uint8Array()
   if (!sealing) return Buffer.concat([header, packed])

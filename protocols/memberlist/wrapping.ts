@@ -6,7 +6,7 @@ import { MsgpackWriter } from "./msgpack-writer.ts"
 import { memberlistMessageType } from "./numbers.ts"
 import { bytesField, defineStruct, uint8Field } from "./struct.ts"
 
-export type WrappingError =
+export type EnvelopeError =
   | MsgpackError
   | LzwError
   | { readonly kind: "compound-truncated"; readonly actual: number }
@@ -32,7 +32,7 @@ export interface CompoundMessage {
   readonly parts: readonly Uint8Array[]
   readonly truncated: number
 }
-export function decodeCompound(bytes: Uint8Array): Result<CompoundMessage, WrappingError> {
+export function decodeCompound(bytes: Uint8Array): Result<CompoundMessage, EnvelopeError> {
   const count = bytes[1]
   if (count === undefined || bytes.length < 2 + 2 * count)
     return err({ kind: "compound-truncated", actual: bytes.length })
@@ -58,7 +58,7 @@ export function encodeCompressed(message: Uint8Array): Uint8Array {
   return writer.done()
 }
 
-export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8Array, WrappingError> {
+export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8Array, EnvelopeError> {
   const reader = new MsgpackReader(bytes, 1)
   const { algo, buf } = compressed.read(reader)
   if (reader.error) return err(reader.error)
@@ -78,7 +78,7 @@ export function encodeWithChecksum(message: Uint8Array): Uint8Array {
 }
 
 /** Verifies and strips the checksum. Returns a message without one unchanged. */
-export function decodeWithChecksum(bytes: Uint8Array): Result<Uint8Array, WrappingError> {
+export function decodeWithChecksum(bytes: Uint8Array): Result<Uint8Array, EnvelopeError> {
   if (bytes[0] !== memberlistMessageType.hasCrc || bytes.length < 5) return ok(bytes)
   const actual = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
   const message = bytes.subarray(5)
@@ -93,7 +93,7 @@ export function encodeLabel(label: Uint8Array): Uint8Array {
 }
 
 /** Returns the length of the label header: 0 if there is none, undefined if it is incomplete. */
-export function readLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, WrappingError> {
+export function readLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, EnvelopeError> {
   if (bytes[0] !== memberlistMessageType.label) return ok(bytes.length === 0 ? undefined : 0)
   const length = bytes[1]
   if (length === 0) return err({ kind: "bad-label-header" })

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Check, summarizeChecks } from "../../diagnosis/summary.ts"
+import { type CheckOutcome, summarizeChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { Health, HealthItem, NodeModel, ViewModel } from "./view-model.ts"
 
@@ -11,7 +11,7 @@ export interface HealthInput extends Pick<ViewModel, "nodes" | "services" | "rou
   readonly readErrors: readonly string[]
 }
 
-type LinkedCheck = Check & Pick<HealthItem, "view" | "service">
+type LinkedCheck = CheckOutcome & Pick<HealthItem, "view" | "service">
 
 const severities = { works: "good", broken: "bad", unknown: "warn" } as const
 const maxProblems = 200
@@ -20,7 +20,7 @@ const maxProblems = 200
 export function assessHealth(input: HealthInput): Health {
   const checks = [...clusterChecks(input), ...sessionChecks(input), ...serviceChecks(input)]
   const { state, failed } = summarizeChecks(checks)
-  const itemsOf = (wanted: Check["result"], severity: HealthItem["severity"]) =>
+  const itemsOf = (wanted: CheckOutcome["result"], severity: HealthItem["severity"]) =>
     checks.flatMap(({ result, message, ...link }) => (result === wanted ? [{ text: message, severity, ...link }] : []))
   return {
     headline: { works: "No problems found", broken: pluralize(failed.length, "problem"), unknown: "Not fully checked" }[

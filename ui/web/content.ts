@@ -16,7 +16,7 @@ import type { DashboardContent } from "./server.ts"
 import type { ServiceScope } from "../../admin/connect/select-services.ts"
 
 /** Fault injection in a lab. */
-export interface Experiments {
+export interface FaultInjector {
   readonly list: () => readonly Experiment[]
   /** Injects or repairs a fault, and returns a description of the result. */
   readonly change: (wanted: Experiment) => Promise<string>
@@ -26,7 +26,7 @@ export interface Experiments {
 export interface ContentOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
-  readonly experiments?: Experiments
+  readonly experiments?: FaultInjector
 }
 
 interface FollowedContent extends DashboardContent {

@@ -5,7 +5,11 @@ import { type HandlerResponse, type RequestHead, textResponse } from "../../daem
  * Returns an error response for a wrong Host (DNS rebinding), a foreign Origin, or an API request without the token.
  * Returns undefined if the request is allowed.
  */
-export function checkRequest({ path, header }: RequestHead, port: number, token: string): HandlerResponse | undefined {
+export function authorizeRequest(
+  { path, header }: RequestHead,
+  port: number,
+  token: string,
+): HandlerResponse | undefined {
   const host = header("host")
   // Browsers omit port 80 from the Host header.
   const isOwn = (name: string) => host === `${name}:${port}` || (port === 80 && host === name)

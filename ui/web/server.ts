@@ -12,7 +12,7 @@ import type { Explanation } from "../../admin/planning/explain.ts"
 import type { Plan } from "../../admin/planning/plan.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
-import { checkRequest } from "./guard.ts"
+import { authorizeRequest } from "./guard.ts"
 import { loadPageFiles } from "./page-files.ts"
 import type { Experiment, Timeline, ViewModel, SessionHistory } from "../model/view-model.ts"
 
@@ -82,7 +82,7 @@ export async function serveDashboard(content: DashboardContent, port: number): P
       bodies: {
         limitBytes: maxPlanBytes,
         budgetBytes: 2 * maxPlanBytes,
-        refuse: (head) => checkRequest(head, listening, token),
+        refuse: (head) => authorizeRequest(head, listening, token),
       },
     },
     [

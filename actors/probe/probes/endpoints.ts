@@ -16,7 +16,7 @@ export async function probeEndpoints({
   environment,
   subject,
 }: ProbeContext): Promise<ProbeResult<EndpointsObservation>> {
-  const { endpoints, endpointsLeftOut: leftOut } = subject
+  const { endpoints, omittedEndpoints: omitted } = subject
   if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
     return toProbeFailure("not-applicable", "the Service has no TCP port")
   const running = endpoints.map(async (endpoint): Promise<ObservedEndpoint> => {
@@ -29,7 +29,7 @@ export async function probeEndpoints({
       ...(second.outcome === "silent" && { afterMs: roundMs(first.afterMs + second.afterMs) }),
     }
   })
-  return toProbeSuccess({ endpoints: await Promise.all(running), leftOut })
+  return toProbeSuccess({ endpoints: await Promise.all(running), omitted })
 }
 
 function connect(

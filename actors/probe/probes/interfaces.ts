@@ -49,7 +49,7 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
   return toProbeSuccess({
     interfaces,
     neighbours: near.slice(0, maxNeighbours),
-    neighboursLeftOut: Math.max(0, near.length - maxNeighbours),
+    omittedNeighbours: Math.max(0, near.length - maxNeighbours),
   })
 }
 

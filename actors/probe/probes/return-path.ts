@@ -54,7 +54,7 @@ export async function probeReturnPath({
       interface: link.name,
       rpFilter: settings.value.rpFilter,
       sources: sources.slice(0, maxSources),
-      sourcesLeftOut: Math.max(0, sources.length - maxSources) + Number(routes.value.length >= maxRoutes),
+      omittedSources: Math.max(0, sources.length - maxSources) + Number(routes.value.length >= maxRoutes),
     })
   }
   if (arriving.length === 0) return toProbeFailure("not-applicable", "no ingress interface has an IPv4 address")

@@ -91,7 +91,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   }
   const split = (await witnesses()).filter(({ name }) => both.includes(name))
   t.deepEqual(
-    split.map(({ conflicts, counts, left }) => [conflicts?.length, counts?.splits, left?.length]),
+    split.map(({ conflicts, counts, yielded }) => [conflicts?.length, counts?.splits, yielded?.length]),
     [
       [1, 1, 0],
       [1, 1, 0],

@@ -1,5 +1,5 @@
-import type { AllocatorMetrics, LatestAllocation } from "../../../actors/allocator/messages.ts"
-import { controllerActor, type ControllerMessage, type ControllerConfig } from "../../../actors/controller.ts"
+import type { AllocatorMessage, AllocatorMetrics, LatestAllocation } from "../../../actors/allocator/messages.ts"
+import { controllerActor, type ControllerConfig } from "../../../actors/controller.ts"
 import { type HistoryFiles, historyActor, historyRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
@@ -48,10 +48,10 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     actor: controllerActor,
     config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && historyRef }),
   })
-  const allocator = createActorRef<ControllerMessage>("/controller/allocator")
-  const query = async <R>(make: (replyTo: ActorRef<R>) => ControllerMessage): Promise<R> => {
+  const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
+  const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
     for (;;) {
-      const reply = await system.ask<ControllerMessage, R>(allocator, make, 5_000)
+      const reply = await system.ask<AllocatorMessage, R>(allocator, make, 5_000)
       if (reply.ok) return reply.value
       await new Promise((resolve) => setImmediate(resolve))
     }

@@ -70,7 +70,7 @@ const pods = (outcomes: readonly ConnectionAttempt[]): ObservationByProbe["endpo
       ...(outcomes[i] ?? accepted),
     }),
   ),
-  leftOut: 0,
+  omitted: 0,
 })
 
 const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
@@ -90,7 +90,7 @@ const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
 const interfaces = (...seen: ObservedInterface[]): ObservationByProbe["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbours: [],
-  neighboursLeftOut: 0,
+  omittedNeighbours: 0,
 })
 
 const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath"] => ({
@@ -107,7 +107,7 @@ const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath
         },
         { prefix: "192.0.2.0/24", accepted: true, returnInterface: "eth0" },
       ],
-      sourcesLeftOut: 0,
+      omittedSources: 0,
     },
   ],
   reversePathDrops: drops,

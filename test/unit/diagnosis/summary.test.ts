@@ -1,7 +1,7 @@
 import test from "ava"
-import { type Check, summarizeChecks } from "../../../diagnosis/summary.ts"
+import { type CheckOutcome, summarizeChecks } from "../../../diagnosis/summary.ts"
 
-const codeOf = (...results: readonly Check["result"][]) =>
+const codeOf = (...results: readonly CheckOutcome["result"][]) =>
   summarizeChecks(results.map((result) => ({ result, message: "" }))).exitCode
 
 test("exit code 0 needs every applicable check passed, a failure gives 2, and anything else 1", (t) => {
@@ -13,6 +13,6 @@ test("exit code 0 needs every applicable check passed, a failure gives 2, and an
 })
 
 test("what cannot be tested is named, and does not change the exit code", (t) => {
-  const udp: Check = { result: "unknown", message: "", untestable: "UDP port 53" }
+  const udp: CheckOutcome = { result: "unknown", message: "", untestable: "UDP port 53" }
   t.like(summarizeChecks([{ result: "passed", message: "" }, udp]), { exitCode: 0, untestable: ["UDP port 53"] })
 })

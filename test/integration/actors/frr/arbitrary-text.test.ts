@@ -98,9 +98,9 @@ ava("no BGPPeer field can inject a line or a token into frr.conf", (t) => {
   let version = 0
   fc.assert(
     fc.property(anyPeer, (peer) => {
-      const { configuration, leftOut } = buildFrrConfiguration([peer])
-      t.is(configuration.routers.length, leftOut.size === 0 ? 1 : 0)
-      if (leftOut.size > 0) return
+      const { configuration, skippedPeers } = buildFrrConfiguration([peer])
+      t.is(configuration.routers.length, skippedPeers.size === 0 ? 1 : 0)
+      if (skippedPeers.size > 0) return
       version++
       t.deepEqual(tokensPerLine(peer), tokensPerLine(harmless(peer)))
     }),
@@ -115,8 +115,8 @@ requires("vtysh")("FRR accepts every generated file", (t) => {
   const file = path.join(directory, "frr.conf")
   for (const logLevel of ["debugging", "informational", "warnings", "error", "emergencies"]) {
     const peers = fc.sample(anyPeer, 300)
-    const { configuration, leftOut } = buildFrrConfiguration(peers)
-    t.true(leftOut.size < 280, `${leftOut.size} of 300 were left out`)
+    const { configuration, skippedPeers } = buildFrrConfiguration(peers)
+    t.true(skippedPeers.size < 280, `${skippedPeers.size} of 300 were left out`)
     writeFileSync(file, renderFrrConf(configuration, { ...options, logLevel }))
     const { status, stdout, stderr } = spawnSync("vtysh", ["-C", "-f", file], { encoding: "utf8" })
     t.is(status, 0, `${stdout}${stderr}`)

@@ -109,7 +109,7 @@ const witness: WitnessStatus = {
   ],
   counts: { failures: 4, splits: 5 },
   onSplit: "fence",
-  left: ["192.0.2.2"],
+  yielded: ["192.0.2.2"],
 }
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
   const text = await scrape((to) => exportSpeakerMetrics(to, of))

@@ -67,7 +67,7 @@ test("a report is limited in Services, and the omitted count is logged once", as
   t.is(reported(it).length, maxServiceFindings)
   const fields = it.lines.map((line) => line.fields).filter(({ event }) => event === "serviceReport")
   t.deepEqual(
-    fields.map((each) => [each["reported"], each["left"]]),
+    fields.map((each) => [each["reported"], each["omittedCount"]]),
     [[maxServiceFindings, 50]],
   )
 })

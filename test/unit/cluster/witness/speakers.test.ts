@@ -53,7 +53,7 @@ test("in a partition each side serves its clients and both nodes are reported, a
     }
     for (const host of ["bravo", "charlie"]) {
       const witness = (await it.status(host))?.witness
-      t.like(witness, { up: true, claims: 1, left: [], counts: { splits: 1 } }, `seed ${seed}: ${host}`)
+      t.like(witness, { up: true, claims: 1, yielded: [], counts: { splits: 1 } }, `seed ${seed}: ${host}`)
       t.is(witness?.conflicts.length, 1)
     }
     it.sim.network.heal()
@@ -69,14 +69,14 @@ test("fence: the older claim yields, and returns when the newer one has expired"
     part(it)
     await it.sim.runFor(20_000)
     t.deepEqual(await answering(it), ["bravo"], `seed ${seed}`)
-    t.deepEqual((await it.status("charlie"))?.witness?.left, [web])
+    t.deepEqual((await it.status("charlie"))?.witness?.yielded, [web])
     t.deepEqual(memory.holders(web), ["bravo"])
     t.is(it.logged("witnessYield").length, 1)
     it.sim.network.killProcess("bravo")
     it.sim.network.killProcess("alpha")
     const tookMs = await it.answeredBy("charlie", 15_000)
     t.true(tookMs > 2000, `seed ${seed}: its claim has to end first`)
-    t.deepEqual((await it.status("charlie"))?.witness?.left, [])
+    t.deepEqual((await it.status("charlie"))?.witness?.yielded, [])
   })
 })
 
@@ -172,7 +172,7 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
       ),
   )
   t.deepEqual(memory.holders(web), ["bravo"])
-  t.deepEqual((await it.status()).witness?.left, [web])
+  t.deepEqual((await it.status()).witness?.yielded, [web])
   await it.members("alpha", member("bravo", "dead"), "charlie")
   t.deepEqual(it.addresses(), [web])
   await it.kill("/speaker/witness")
