@@ -25,7 +25,7 @@ for (const nodes of options.nodes) {
     const rates = measureRates(model, () => void (tookMs = work()))
     phases.set(phase, [...(phases.get(phase) ?? []), { rates, tookMs }])
   }
-  measure("all nodes start", () => void model.run(15_000))
+  measure("all nodes start", () => void model.run(30_000))
   measure("at rest", () => void model.run(3000))
   for (let run = 0; run < options.runs; run++) {
     const node = model.node(Math.floor(random() * nodes))

@@ -180,7 +180,10 @@ export class FailureDetector {
   onPortProbe(name: string, result: "accepts" | "refused"): void {
     const peer = this.peers.get(name)
     if (peer === undefined) return
-    if (result === "accepts") peer.isPortOpen = true
+    if (result === "accepts" && !peer.isPortOpen) {
+      peer.isPortOpen = true
+      peer.nextPortProbeMs = 0
+    }
     if (peer.suspicion !== undefined && peer.suspicion.pings > 2) peer.suspicion.port = result
   }
 
@@ -365,6 +368,11 @@ export class FailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
+    // A killed process accepts connections until the kernel has freed its memory, which can outlast the retries.
+    const member = suspicion.port === "accepts" ? this.#context.members.get(peer.name) : undefined
+    if (member === undefined || cause !== undefined || nowMs < peer.nextPortProbeMs) return
+    peer.nextPortProbeMs = nowMs + 2 * computeRetryIntervalMs(evidence.timeoutMs)
+    this.#context.host.probePort(member)
   }
 
   /** Returns the evidence that the peer has failed and not this node, or undefined if there is none. */

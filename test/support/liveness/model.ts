@@ -39,6 +39,7 @@ export function randomFrom(seed: number): () => number {
 }
 
 const nameOf = (index: number): string => `node-${String(index).padStart(4, "0")}`
+const indexOf = (name: string): number => Number(name.slice("node-".length))
 
 export class Model {
   readonly options: ModelOptions
@@ -270,9 +271,13 @@ export class ModelNode implements SegmentEnvironment {
   send(messages: readonly Heartbeat[], mac: string | undefined): void {
     this.#model.tap?.(this, messages, mac)
     if (!this.canSend || this.blocksHeartbeats) return
-    this.#model.deliver(this, mac, (segment, node) => {
-      if (!node.blocksHeartbeats) for (const message of messages) segment.onHeartbeat(message)
-    })
+    // Other nodes ignore a broadcast of pings and acks. Skipping them matters for speed on a large segment.
+    const isSkipped = mac === undefined && this.#model.nodes.length > 10 && messages.every(({ to }) => to !== "")
+    const recipients = isSkipped ? new Set(messages.map(({ to }) => this.#model.node(indexOf(to)).mac)) : [mac]
+    for (const recipient of recipients)
+      this.#model.deliver(this, recipient, (segment, node) => {
+        if (!node.blocksHeartbeats) for (const message of messages) segment.onHeartbeat(message)
+      })
   }
 
   probePort({ name, macs: [mac = ""] }: SegmentMember): void {

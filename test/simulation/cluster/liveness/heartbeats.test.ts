@@ -9,7 +9,7 @@ import { measureRates, modelWithAddresses } from "../../../support/liveness/rate
 const address = ip("192.0.2.1")
 const start = (nodes: number, ranking = [0, 1, 2], loss = 0) =>
   new Model({ seed: 1, nodes, loss, rankings: new Map([[address, ranking]]) }).run(6000)
-const takeovers = ({ events }: Model) => events.filter(({ kind: what }) => what === "taken-over")
+const takeovers = ({ events }: Model) => events.filter(({ kind }) => kind === "taken-over")
 
 function powerOff(model: Model, ...indexes: readonly number[]): void {
   for (const index of indexes) {
@@ -124,6 +124,15 @@ test("a flood of replayed pings neither exceeds the limit nor makes the leader l
   })
   t.true(heartbeats <= 70, `${heartbeats} heartbeats`)
   t.deepEqual(takeovers(model), [])
+})
+
+test("a killed speaker that is slow to exit is replaced as soon as its port is closed", (t) => {
+  for (let exitMs = 150; exitMs < 300; exitMs += 10) {
+    const model = start(3)
+    model.node(0).stop()
+    model.run(exitMs).node(0).isRunning = false
+    t.deepEqual(model.run(90).answering(address), [1], `${exitMs} ms`)
+  }
 })
 
 test("a leader that fails together with all its monitors is replaced", (t) => {
