@@ -330,7 +330,7 @@ for (const {
   twoMs,
   unansweredMs,
 } of regressions) {
-  test(about, async (t) => {
+  test.serial(about, async (t) => {
     for (const seed of seeds) {
       const endMs = Math.max(...faults.map(({ atMs, forMs }) => atMs + forMs))
       const scenario: Scenario = omitUndefined({
