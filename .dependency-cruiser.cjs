@@ -60,7 +60,7 @@ module.exports = {
       comment:
         "Speakers return observations and share some messages with `troupe diagnose`. The command draws the conclusions.",
       from: { path: "^actors/" },
-      to: { path: "^diagnosis/", pathNot: "^diagnosis/(observations|first-line|session-error)\\.ts$" },
+      to: { path: "^diagnosis/", pathNot: "^diagnosis/(observations|summary-line|session-error)\\.ts$" },
     },
     {
       name: "no-cycles",
