@@ -11,7 +11,7 @@ import { parseProfilingAddress, startProfiling } from "./http/profiling.ts"
 import { type HttpHandler, serveHttp } from "./http/serve.ts"
 import type { ShutdownCause } from "./signals.ts"
 
-export interface RunOptions {
+export interface DaemonRunOptions {
   readonly context: DaemonContext
   readonly system: System
   readonly notReady: () => string | undefined | Promise<string | undefined>
@@ -31,7 +31,7 @@ export interface RunOptions {
 }
 
 /** Opens the remaining ports, and runs until a signal arrives or the root supervisor fails. Returns the exit code. */
-export async function runUntilStopped(running: RunOptions): Promise<number> {
+export async function runUntilStopped(running: DaemonRunOptions): Promise<number> {
   const { context, system } = running
   const { log } = context
   if (process.platform === "linux" && context.simulation === undefined) returnUnusedMemory()
@@ -50,7 +50,7 @@ export async function runUntilStopped(running: RunOptions): Promise<number> {
 }
 
 /** Opens the metrics, debug and profiling ports in the background. */
-function openPorts({ context, system, ...running }: RunOptions): void {
+function openPorts({ context, system, ...running }: DaemonRunOptions): void {
   const { flags, log, tls, ports } = context
   const health = createHealthHandler(running.notReady, running.readyText)
   const debugHandlers = [...running.handlers, createActorsHandler(system)]

@@ -39,7 +39,7 @@ export function toRolesTemplate(yaml: string): string {
 }
 
 /** Renders the rights for `fence` only with that setting, and the admission policy wherever the cluster supports it. */
-export function toFenceTemplate(yaml: string): string {
+export function toFenceRbacTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {
     renameRole(document)
     label(document)

@@ -6,7 +6,7 @@ import { formatCrdYaml } from "../kubernetes/resources/yaml.ts"
 import {
   toCrdTemplate,
   toExcludeInterfacesTemplate,
-  toFenceTemplate,
+  toFenceRbacTemplate,
   toRolesTemplate,
   toWebhooksTemplate,
 } from "./chart-templates.ts"
@@ -35,7 +35,7 @@ export function generateFiles(): ReadonlyMap<string, string> {
   files.set("../docs/metrics.md", renderMetricsPage())
   files.set("../docs/values.md", renderValuesPage(written("chart/values.yaml")))
   files.set("chart/templates/roles.yaml", toRolesTemplate(written("rbac.yaml")))
-  files.set("chart/templates/fence-dead-nodes.yaml", toFenceTemplate(written("fence-dead-nodes.yaml")))
+  files.set("chart/templates/fence-dead-nodes.yaml", toFenceRbacTemplate(written("fence-dead-nodes.yaml")))
   files.set("chart/templates/webhooks.yaml", toWebhooksTemplate(written("webhooks.yaml")))
   files.set("chart/templates/exclude-interfaces.yaml", toExcludeInterfacesTemplate(written("exclude-interfaces.yaml")))
   return files

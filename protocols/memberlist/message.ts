@@ -3,7 +3,7 @@ import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
 import { maxRingSize, memberlistMessageType, type StreamLimits, computeStreamLimits } from "./numbers.ts"
 import {
-  type StructBody,
+  type DecodedStruct,
   boolField,
   countField,
   optionalField,
@@ -61,23 +61,23 @@ const pushPullNodeFields = {
 const userHeaderFields = { UserMsgLen: countField }
 
 /** A direct probe. An empty `node` matches any receiver. The ack goes to the source fields if they are set. */
-export type Ping = { readonly kind: "ping" } & StructBody<typeof pingFields>
+export type Ping = { readonly kind: "ping" } & DecodedStruct<typeof pingFields>
 /** A request to ping `target` (4 or 16 bytes) on the sender's behalf. */
-export type IndirectPing = { readonly kind: "indirect-ping" } & StructBody<typeof indirectPingFields>
+export type IndirectPing = { readonly kind: "indirect-ping" } & DecodedStruct<typeof indirectPingFields>
 /** The reply to a ping, with the same sequence number. */
-export type Ack = { readonly kind: "ack" } & StructBody<typeof ackFields>
+export type Ack = { readonly kind: "ack" } & DecodedStruct<typeof ackFields>
 /** A relay's report that the target of an indirect ping did not respond. */
-export type Nack = { readonly kind: "nack" } & StructBody<typeof nackFields>
+export type Nack = { readonly kind: "nack" } & DecodedStruct<typeof nackFields>
 /** Declares a node suspect. The node can refute that with a higher incarnation. */
-export type SuspectMessage = { readonly kind: "suspect" } & StructBody<typeof accusationFields>
+export type SuspectMessage = { readonly kind: "suspect" } & DecodedStruct<typeof accusationFields>
 /** Declares a node dead. If `from` is the node itself, it has left gracefully. */
-export type DeadMessage = { readonly kind: "dead" } & StructBody<typeof accusationFields>
+export type DeadMessage = { readonly kind: "dead" } & DecodedStruct<typeof accusationFields>
 /** Declares a node alive. `addr` has 4 or 16 bytes and is forwarded unchanged, because memberlist compares the raw bytes. */
-export type AliveMessage = { readonly kind: "alive" } & StructBody<typeof aliveFields>
+export type AliveMessage = { readonly kind: "alive" } & DecodedStruct<typeof aliveFields>
 export type UserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
-export type StreamError = { readonly kind: "error" } & StructBody<typeof errorFields>
+export type StreamError = { readonly kind: "error" } & DecodedStruct<typeof errorFields>
 /** One node of a push/pull. `state`: see `nodeState`. */
-export type PushPullNode = StructBody<typeof pushPullNodeFields>
+export type PushPullNode = DecodedStruct<typeof pushPullNodeFields>
 /** The full member table, which two nodes exchange over TCP. */
 export interface PushPull {
   readonly kind: "push-pull"
@@ -173,7 +173,7 @@ export function encodeStreamMessage(message: StreamMessage): Uint8Array {
 
 /** The position in a partly decoded push/pull, from which decoding resumes. */
 export interface PushPullProgress {
-  header?: StructBody<typeof pushPullHeaderFields> | undefined
+  header?: DecodedStruct<typeof pushPullHeaderFields> | undefined
   readonly nodes: PushPullNode[]
   offset: number
 }

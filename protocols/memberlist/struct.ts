@@ -54,7 +54,7 @@ type Fields = Readonly<
 type Value<F> = F extends Field<infer T> ? T : never
 
 /** The decoded struct. A wire name such as `SeqNo` becomes `seqNo`. */
-export type StructBody<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
+export type DecodedStruct<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
 
 export interface Struct<T> {
   /** The value is valid only if the reader has no error afterwards. */
@@ -68,7 +68,7 @@ interface Row {
   readonly field: Field<unknown>
 }
 
-export function defineStruct<F extends Fields>(structName: string, fields: F): Struct<StructBody<F>> {
+export function defineStruct<F extends Fields>(structName: string, fields: F): Struct<DecodedStruct<F>> {
   const declared: Row[] = Object.entries(fields).map(([name, field]) => ({
     name,
     key: name.charAt(0).toLowerCase() + name.slice(1),
@@ -88,7 +88,7 @@ export function defineStruct<F extends Fields>(structName: string, fields: F): S
         if (row) body[row.key] = row.field.read(reader, `${structName} ${row.name}`)
         else reader.skip()
       }
-      return body as StructBody<F>
+      return body as DecodedStruct<F>
     },
     write(writer, value) {
       const body = value as Readonly<Record<string, unknown>>
