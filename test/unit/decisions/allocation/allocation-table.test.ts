@@ -138,7 +138,7 @@ function keepable(facts: ServiceFacts, naive: ReferenceTable): boolean {
   )
 }
 
-test("FreeSpace returns the lowest free address after any sequence of changes", (t) => {
+test("FreeAddressIndex returns the lowest free address after any sequence of changes", (t) => {
   const operation = fc.record({ number: fc.bigInt(10n, 30n), take: fc.boolean() })
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 80 }), (operations) => {
