@@ -60,6 +60,8 @@ export class FailureDetector {
   #subjects: readonly MonitoredPeer[] = []
   /** The peers that monitor this node. */
   #monitors: readonly MonitoredPeer[] = []
+  /** A pause discards the suspicions, but the next ack still has to count as the end of an isolation. */
+  #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
   #helloIntervalMs = heartbeatIntervalMs
@@ -147,6 +149,7 @@ export class FailureDetector {
     if (!config.liveness) return
     if (lateMs > maxTimerLagMs && this.#ring.length > 0) {
       counts.pauses++
+      this.#wasIsolatedBeforePause ||= this.responsive.length === 0
       host.report({ kind: "paused", lateMs })
       this.#resetSuspicions()
     }
@@ -275,7 +278,8 @@ export class FailureDetector {
     const nowMs = host.nowMs()
     if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
     const { isResponsive: wasResponsive, cause } = peer
-    const wasIsolated = cause !== undefined && this.responsive.length === 0
+    const wasIsolated = this.#wasIsolatedBeforePause || (cause !== undefined && this.responsive.length === 0)
+    this.#wasIsolatedBeforePause = false
     peer.addRoundTrip(nowMs - ack.sentMs)
     peer.mac = ack.mac
     peer.ackedMs = ack.sentMs

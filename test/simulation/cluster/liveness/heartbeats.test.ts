@@ -30,6 +30,7 @@ for (const [seed, situation] of [
   [3191, "the first announcement of a node that has returned is lost"],
   [4397, "gossip declares a node dead that sends but cannot receive"],
   [6205, "a node that cannot receive gets its link back for a moment"],
+  [14147, "an isolated leader is paused before it gets an ack again"],
 ] as const)
   test(`no worse than gossip alone: ${situation}`, (t) => {
     const { violations, secondFailures } = comparePair(scenarioOf(seed))
