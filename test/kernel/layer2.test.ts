@@ -110,6 +110,32 @@ test.serial("kube-ipvs0: only the leader answers for an address that every node 
   }
 })
 
+test.serial("a host in a VLAN that the nodes do not have gets no reply and raises no address conflict", async (t) => {
+  const [ipv4, ipv6] = web.ips
+  /** From a new interface of the router, resolves both addresses and then claims them. Returns what the leader did. */
+  async function resolveAndClaim(type: string) {
+    const [mac, inRouter] = ["02:00:00:00:03:00", (script: string) => shell(layout.router, script)]
+    await inRouter(`ip link add link eth0 name other address ${mac} up type ${type}`)
+    // The capture is on the parent, because a wrong reply would have no tag.
+    const capture = await inRouter(`log=$(mktemp); tcpdump --immediate-mode -lni eth0 ether dst ${mac} 2>$log &
+      until grep -q listening $log; do sleep 0.1; done
+      arping -c 1 -S 192.0.2.2 -I other ${ipv4} >&2 || true; ndisc6 -r 1 ${ipv6} other >&2 || true; kill $!; wait`)
+    await inRouter(`arping -c 1 -U -S ${ipv4} -I other ${ipv4} || true
+      sysctl -qw net.ipv6.conf.other.ndisc_notify=1; ip address add ${ipv6}/128 dev other; sleep 3; ip link del other`)
+    const conflicts = JSON.stringify(await conflictEvents())
+    return {
+      replies: web.ips.filter((ip) => capture.includes(`Reply ${ip} `) || capture.includes(`tgt is ${ip},`)),
+      conflicts: web.ips.filter((ip) => conflicts.includes(ip)),
+    }
+  }
+  t.deepEqual(await resolveAndClaim("vlan id 300"), { replies: [], conflicts: [] })
+  t.deepEqual(
+    await resolveAndClaim("macvlan"),
+    { replies: web.ips, conflicts: web.ips },
+    "the same frames without a tag",
+  )
+})
+
 test.serial("bond with mode balance-alb: the second card raises no address conflict", async (t) => {
   const before = await conflictEvents()
   await useBonds("mode balance-alb")
