@@ -66,6 +66,7 @@ function guestScript(kernel: string, runs: readonly (readonly string[])[]): stri
     "tar -xf /run/job/project.tar -C /run",
     "cd /run/project",
     "sh test/kernel/guest/preload.sh",
+    `node ${stagedName("test/kernel/guest/warm-up.ts")}`,
     "code=0",
     ...runs.map((args) => `${[...ava, ...args.map(stagedName)].map(quote).join(" ")} || code=1`),
     "exit $code",

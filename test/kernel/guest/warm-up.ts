@@ -1,0 +1,16 @@
+// Starts and stops a small lab, so that the guest has read every file that a lab needs before a test's timeouts apply.
+import { waitForSpeakersToAgree } from "../../../lab/actions.ts"
+import { startLab } from "../../../lab/lab.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+
+const maxAttempts = 5
+
+for (let attempt = 1; attempt <= maxAttempts; attempt++) {
+  try {
+    const lab = await startLab(createLabLayout("warm-up", 1), { report: () => {} })
+    await waitForSpeakersToAgree(lab).finally(() => lab.stop())
+    break
+  } catch (error) {
+    console.log(`Warm-up ${attempt} of ${maxAttempts}: ${String(error)}`)
+  }
+}
