@@ -8,8 +8,12 @@ const maxAttempts = 5
 for (let attempt = 1; attempt <= maxAttempts; attempt++) {
   try {
     const lab = await startLab(createLabLayout("warm-up", 1), { report: () => {} })
-    await waitForSpeakersToAgree(lab).finally(() => lab.stop())
-    break
+    try {
+      await waitForSpeakersToAgree(lab)
+      break
+    } finally {
+      await lab.stop()
+    }
   } catch (error) {
     console.log(`Warm-up ${attempt} of ${maxAttempts}: ${String(error)}`)
   }
