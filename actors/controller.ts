@@ -16,13 +16,13 @@ export interface ControllerConfig extends Pick<AllocatorConfig, "retention" | "p
   readonly loadBalancerClass?: string
   /** The namespace of the custom resources, for messages. */
   readonly namespace?: string
-  /** Absent if the history is off. */
+  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** Returns true if this controller is the leader. Called at each start. Absent without leader election. */
   readonly leading?: () => boolean
 }
 
-/** The messages of `/controller`. Both are idempotent. */
+/** The messages that make `/controller` lead or stand by. Both are idempotent. */
 export type ControllerCommand =
   | { readonly kind: "lead" }
   /** Stops all children and drops pending writes. The reply follows when they have stopped. */
@@ -33,12 +33,12 @@ type Self = Context<Message>
 
 interface ControllerState {
   readonly config: ControllerConfig
-  /** The running children. Empty in a standby controller. */
+  /** The controller's running child actors. Empty in a standby controller. */
   readonly children: readonly ActorRef<never>[]
   /** The paths of the children that are stopping. */
   readonly leaving: ReadonlySet<string>
   readonly waiting: readonly ActorRef<"standing by">[]
-  /** True if `lead` arrived while children were stopping. */
+  /** True if a `lead` message arrived while children were stopping. */
   readonly shouldLeadAfterStop: boolean
 }
 

@@ -32,14 +32,14 @@ export interface SpeakerConfig {
   readonly nodeName: string
   readonly api: ClusterApi
   readonly threads: {
-    /** Absent if gossip is off. Every Node then counts as alive. */
+    /** The gossip thread. Absent if gossip is off; every Node then counts as alive. */
     readonly gossip?: ThreadEntry<GossipCommand>
     readonly layer2: ThreadEntry<Layer2Command>
-    /** Runs while this node has a BGPPeer. With `frr`, it always runs. */
+    /** The BGP thread. It runs while this node has a BGPPeer. With `frr`, it always runs. */
     readonly bgp: ThreadEntry<BgpCommand>
-    /** Runs while a peer uses BFD. Absent if BFD is not available. */
+    /** The BFD thread. It runs while a peer uses BFD. Absent if BFD is not available. */
     readonly bfd?: ThreadEntry<BfdCommand>
-    /** Runs while `troupe diagnose` probes a Service. Absent if probing is not available. */
+    /** The probe thread. It runs while `troupe diagnose` probes a Service. Absent if probing is not available. */
     readonly observer?: ThreadEntry<ObserverRequest>
   }
   /** The FRR backend. Absent for native BGP. */
@@ -56,7 +56,7 @@ export interface SpeakerConfig {
   readonly memberlistLabels?: string
   /** How long elections wait for a complete member list after gossip starts. */
   readonly settleMs?: number
-  /** Absent if the history is off. */
+  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** The time limit for leaving gossip and closing BGP sessions. The Pod's grace period is two seconds. */
   readonly leaveMs?: number
@@ -70,7 +70,7 @@ export type SpeakerMessage =
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
   /** Requests gossip's counters. There is no reply if gossip is off. */
   | { readonly kind: "gossip-counters"; readonly replyTo: ActorRef<GossipCounters> }
-  /** The gossip key is being rotated. */
+  /** Replaces the gossip keys during a key rotation. */
   | { readonly kind: "keyring"; readonly keyring: Keyring }
   /** Starts or ends a drain. The drain survives restarts of the children. */
   | { readonly kind: "drain"; readonly drained: boolean }
@@ -85,7 +85,7 @@ type Message =
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpThread }
   | RequiredBgpThreads
-  /** The thread has been unused for `unneededMs`. */
+  /** The BGP or BFD thread has been unused for `unneededMs`. */
   | { readonly kind: "unneeded"; readonly thread: BgpThread }
   | { readonly kind: "announcer-started" }
   | { readonly kind: "peers-started" }
@@ -116,9 +116,12 @@ interface SpeakerState {
   readonly lastTable: Replica<Layer2TableHeader, Ip, Layer2Address>
   /** A replica of the BGP thread's desired state, for a restarted `peers` actor. */
   readonly lastPeers: Replica<PeerList, string, PrefixRoutes>
-  /** A restarted gossip thread starts with the first key, and is sent this keyring. Absent before the first rotation. */
+  /**
+   * The current gossip keys. A restarted gossip thread starts with its initial key, and is then sent these. Absent
+   * before the first rotation.
+   */
   readonly keyring?: Keyring
-  /** True after `troupe drain`, for a restarted announcer. */
+  /** True if `troupe drain` drained this node. A restarted announcer is told so again. */
   readonly drained: boolean
 }
 
@@ -340,7 +343,7 @@ const withThread = (
   is: SpeakerState["bgpThreads"][BgpThread],
 ): SpeakerState => ({ ...state, bgpThreads: { ...state.bgpThreads, [thread]: is } })
 
-/** An unused thread stops after this time, which lets it close its sessions first. */
+/** The time after which an unused BGP or BFD thread stops. It lets the thread close its sessions first. */
 const unneededMs = 60_000
 
 /** Starts and stops the BGP and BFD threads on demand. Each costs about 14 MB. */
@@ -411,7 +414,10 @@ function spawnApi({ config, announcer }: SpeakerState, context: Context<Message>
   })
 }
 
-/** Without fast fail-over, a take-over is not detected, so this node keeps answering for this time. */
+/**
+ * The time for which a stopping speaker keeps answering if fast fail-over is off, because it cannot detect the
+ * take-over then.
+ */
 const handOverMs = 250
 /** The time limit for electing the successors of all Services. */
 const prepareMs = 500
@@ -504,5 +510,5 @@ async function closeSessions(state: SpeakerState, leaveMs: number, context: Cont
   await context.ask<BfdCommand, Done>(bfd, (replyTo) => ({ kind: "shutdown", replyTo }), leftMs)
 }
 
-/** The minimum time for sending AdminDown, even if BGP used up the limit. */
+/** The minimum time for sending BFD AdminDown at shutdown, even if BGP used up the time limit. */
 const minBfdShutdownMs = 100

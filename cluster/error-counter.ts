@@ -1,7 +1,7 @@
 import type { Log } from "../supervision/actor.ts"
 
 const PERIOD_MS = 60_000
-/** A safety limit. The reasons come from a fixed list. */
+/** The maximum number of distinct error reasons. It is only a safeguard, because the reasons come from a fixed list. */
 const MAX_KINDS = 256
 
 /** Counts errors by reason, and logs each reason at most once a minute. */

@@ -16,23 +16,23 @@ export interface GossipConfig {
   readonly advertise?: { readonly address?: string; readonly port?: number }
   /** The raw content of MetalLB's secret, from which the AES-256 key is derived. Absent or empty disables encryption. */
   readonly secretKey?: Uint8Array | string
-  /** A profile name, or overrides of the LAN profile. */
+  /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
   readonly profile: ProfileName | Partial<SwimSettings>
   /**
-   * Ignores all traffic until the first `peers` message. Otherwise a speaker that has not reached the API server could
-   * be elected for addresses that it does not know.
+   * If true, all traffic is ignored until the first `peers` message. Otherwise a speaker that has not reached the API
+   * server could be elected for addresses that it does not know.
    */
   readonly isSilentUntilPeers?: boolean
   /** The initial node metadata. If absent, none is published, as in MetalLB. */
   readonly nodeMeta?: NodeMeta
-  /** Rings with different labels do not mix. At most 255 bytes of UTF-8. */
+  /** The memberlist label, at most 255 bytes of UTF-8. Nodes with different labels ignore each other. */
   readonly label?: string
 }
 
 export interface ResolvedGossipConfig {
   readonly name: string
   readonly bind: GossipEndpoint
-  /** Port 0 stands for the bound port. */
+  /** The address and port at which other nodes reach this one. Port 0 stands for the bound port. */
   readonly advertise: { readonly address: Ip; readonly port: number }
   readonly secrets: readonly Uint8Array[]
   readonly keys: readonly Uint8Array[]

@@ -35,10 +35,10 @@ export type GossipMessage = GossipCommand | Internal
 
 interface GossipState {
   readonly config: ResolvedGossipConfig
-  /** Shared with `streams`. The keys are replaced in place during a rotation. */
+  /** The encryption settings, shared with `streams`. The keys are replaced in place during a rotation. */
   readonly security: Omit<PacketSecurity, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: MachineState
-  /** While closed, all inbound traffic is ignored. The first `peers` message opens it. */
+  /** Whether inbound traffic is handled. If it starts closed, the first `peers` message opens it. */
   readonly inbound: { open: boolean }
   readonly udp: UdpPort
   readonly listener: TcpListener
@@ -54,7 +54,7 @@ interface GossipState {
   /** When the member list was last published. */
   readonly publishedMs: number
   readonly leaveWaiters: readonly ActorRef<{ readonly kind: "left" }>[]
-  /** Pending verification requests by ID. */
+  /** The pending requests to check whether a member responds, by ID. */
   readonly verifying: ReadonlyMap<string, VerifyRequest>
   readonly lastVerifyId: number
   readonly packetsReceived: number
@@ -359,8 +359,8 @@ function peersOf(state: GossipState, addresses: readonly string[], context: Goss
 }
 
 /**
- * The first membership change is reported at once, and later ones are batched for this time. Otherwise each of a thousand changes
- * would send the whole list.
+ * The time for which membership changes are batched. The first change is reported at once. Without batching, each of a
+ * thousand changes would send the whole list.
  */
 const batchMs = 50
 
@@ -377,7 +377,7 @@ function publishMembers(state: GossipState, context: Gossip): GossipState {
   return { ...state, publishedMs: context.environment.clock.monotonicMs() }
 }
 
-/** Limits log details, which can contain untrusted input. */
+/** The maximum length of an error's details in the log. They can contain untrusted input. */
 const maxDetailLength = 300
 
 function recordError(state: GossipState, reason: string, detail: string, context: Gossip): void {

@@ -3,7 +3,7 @@ import { getNodeEndpoint, type SwimState } from "./swim/state.ts"
 /** The addresses of members and expected peers. Their streams are evicted last. */
 export class KnownMemberAddresses {
   #machine: SwimState | undefined
-  /** Computed lazily, because every membership change invalidates it. */
+  /** The cached set of addresses. It is computed lazily, because every membership change invalidates it. */
   #addresses: ReadonlySet<string> | undefined
 
   update(machine: SwimState, hasMembershipChanged: boolean): void {

@@ -51,7 +51,10 @@ export interface VerifyResult {
 
 /** The gossip secrets during a rotation, byte for byte as in the Secret. Messages with any of them are accepted. */
 export interface Keyring {
-  /** The primary secret first. The others are used only toward a node that uses them. */
+  /**
+   * The secrets that may be used for sending, the primary one first. The others are used only toward a node that uses
+   * them.
+   */
   readonly active: readonly Uint8Array[]
   /** Secrets that are still accepted, but never used for sending. */
   readonly retired: readonly Uint8Array[]
@@ -64,7 +67,7 @@ export interface GossipCounters {
   readonly packetsSent: number
   readonly streamsAccepted: number
   readonly streamsOpened: number
-  /** Messages that were refused, and errors, by reason. */
+  /** The number of refused messages and errors, by reason. */
   readonly errors: Readonly<Record<string, number>>
   /** The local health score. 0 is healthy; it rises when probes fail or other members suspect this node. */
   readonly healthScore: number

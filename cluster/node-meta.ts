@@ -16,9 +16,12 @@ import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/pre
 const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
 const flags = { drained: 1, isLivenessOff: 2 } as const
 const headBytes = 3
-/** Limits the subnets so that space remains for claims. */
+/** The maximum size of the subnets in the node metadata, so that space remains for claims. */
 const maxSubnetBytes = 180
-/** Limits for `downLinks`. Heartbeats still cover the links that are left out. */
+/**
+ * The maximum numbers of down interfaces and their subnets in the node metadata. Heartbeats still cover the links that
+ * are left out.
+ */
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
 
@@ -57,7 +60,7 @@ export function encodeMetaSections(
   return bytes
 }
 
-/** Returns undefined if the data is truncated or a known section is invalid. */
+/** Decodes the sections of node metadata. Returns undefined if the data is truncated or a known section is invalid. */
 export function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
   let sections: Sections = {}
   for (let at = 0; at < bytes.length; ) {
@@ -128,7 +131,10 @@ function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
   return { list, complete: complete === 1 }
 }
 
-/** Claims are grouped by epoch: two bytes of epoch, one byte of count, then three bytes per address tag. */
+/**
+ * The size of the header of a group of claims. Claims are grouped by epoch: two bytes of epoch, one byte of count, then
+ * three bytes per address tag.
+ */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
@@ -152,7 +158,7 @@ export function encodeClaims(claims: readonly NodeMetaClaim[], budgetBytes: numb
   ])
 }
 
-/** Returns undefined if the data is truncated. */
+/** Decodes the `claims` section. Returns undefined if the data is truncated. */
 export function decodeClaims(bytes: Uint8Array): readonly NodeMetaClaim[] | undefined {
   const claims: NodeMetaClaim[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -176,43 +182,46 @@ export interface NodeMeta {
   readonly version: number
   /** The MACs of the interfaces that can announce, as `52:54:00:12:34:56`. */
   readonly macs: readonly string[]
-  /** The subnets of those interfaces. Absent until they are known. */
+  /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeMetaSubnets
   /** The addresses that this node keeps under the `sticky` policy. If absent, its earlier claims still apply. */
   readonly claims?: readonly NodeMetaClaim[]
-  /** The node is drained: it hands over its addresses and takes none over. */
+  /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
-  /** The node does not take part in layer 2 liveness detection. */
+  /** True if the node does not take part in layer 2 failure detection. */
   readonly isLivenessOff?: true
-  /** Absent if all links that affect an election are up. */
+  /** The node's links that are down. Absent if all links that affect an election are up. */
   readonly downLinks?: DownLinks
 }
 
 /** The links of a node that are administratively down or have no carrier. */
 export interface DownLinks {
-  /** The `hashInterfaceName` of each such link that an L2Advertisement names. */
+  /** The name hashes (`hashInterfaceName`) of the down links that an L2Advertisement names. */
   readonly interfaces: readonly number[]
-  /** The subnets that only these links reach. */
+  /** The subnets that the node reaches only through links that are down. */
   readonly subnets: readonly NodeMetaSubnet[]
 }
 
 /** The subnets of a node's interfaces. */
 export interface NodeMetaSubnets {
   readonly list: readonly NodeMetaSubnet[]
-  /** False if the list was truncated. */
+  /** False if the list of subnets was truncated. */
   readonly complete: boolean
 }
 export interface NodeMetaSubnet {
   /** The `hashInterfaceName` of the interface's name. */
   readonly interface: number
-  /** A CIDR, such as `192.0.2.0/24`. */
+  /** The subnet in CIDR notation, such as `192.0.2.0/24`. */
   readonly prefix: string
 }
 /** A node's claim to an address with the `sticky` policy. */
 export interface NodeMetaClaim {
   /** The `hashAddress` of the claimed address. */
   readonly address: number
-  /** From 1 to 65535. A node that takes the address over uses the highest known epoch plus one. */
+  /**
+   * The generation of the claim, from 1 to 65535. A node that takes the address over uses the highest known epoch plus
+   * one.
+   */
   readonly epoch: number
 }
 

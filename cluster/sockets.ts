@@ -7,7 +7,7 @@ import type {
   UdpPort,
 } from "../supervision/environment.ts"
 
-/** With port 0, the UDP port that the kernel selects may be in use for TCP. Binding is then retried. */
+/** The maximum number of attempts to bind port 0. The UDP port that the kernel selects may be in use for TCP. */
 const MAX_BIND_ATTEMPTS = 20
 
 export interface GossipSockets {

@@ -31,7 +31,9 @@ export interface StreamsOptions {
 
 export interface StreamsHandlers {
   request(exchange: string, message: StreamMessage): void
-  /** Each `open` is followed by exactly one call of `reply` or `noReply`. */
+  /**
+   * Called with the reply on an outbound stream. Each `open` is followed by exactly one call of `reply` or `noReply`.
+   */
   reply(exchange: string, message: StreamMessage): void
   noReply(exchange: string, reason: string): void
   onError(kind: string, detail: string): void
@@ -44,7 +46,7 @@ interface Stream {
   /** Undefined until the connection is created. */
   connection: TcpConnection | undefined
   readonly inbound: boolean
-  /** The single incoming message was received, or is no longer expected. */
+  /** True if the stream's single incoming message was received, or is no longer expected. */
   hasReceived: boolean
 }
 
@@ -68,7 +70,7 @@ export class GossipStreams {
   #heldBytes = 0
   /** The last push/pull message that was sent, with its encoding. */
   #table: { readonly message: PushPull; readonly packed: Uint8Array } | undefined
-  /** After `closeAll`, no more messages are delivered. */
+  /** True after `closeAll`. No more messages are delivered then. */
   #closed = false
   accepted = 0
   opened = 0

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { escapeControlCharacters, truncateText } from "./plain-text.ts"
 import { UserError } from "./user-error.ts"
 
-/** Longer output lines are truncated. A single annotation can hold 250,000 characters. */
+/** The length at which output lines are truncated. A single annotation can hold 250,000 characters. */
 const maxLineLength = 4_000
 
 /** Escapes control characters and truncates long lines, because output includes untrusted text. */

@@ -26,7 +26,7 @@ export interface WorkCounts {
   readonly results: Readonly<Record<WorkResult, number>>
   readonly queueSeconds: Histogram
   readonly workSeconds: Histogram
-  /** The same durations in the bounds of `controller_runtime_reconcile_time_seconds`. */
+  /** The durations of reconciles, in the buckets of `controller_runtime_reconcile_time_seconds`. */
   readonly reconcileSeconds: Histogram
   /** Total age of all running reconciles. */
   readonly unfinishedSeconds: number

@@ -5,7 +5,7 @@ import { assembleBpf, type BpfInstruction } from "./packet-filters.ts"
 /** Selects gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
 export interface CaptureFilter {
   readonly interfaceIndex: number
-  /** IPv4 or IPv6, as text. */
+  /** The IPv4 or IPv6 address whose packets are captured, as text. */
   readonly address: string
   /** The socket of this speaker's gossip. Undefined if gossip is off. */
   readonly gossip: { readonly address: string; readonly port: number } | undefined

@@ -30,13 +30,16 @@ export interface NetworkInterface extends NetlinkLink {
   readonly addresses: readonly LinkAddress[]
 }
 
-/** Large enough for any datagram of a netlink dump. */
+/** The size of the receive buffer. It is large enough for any datagram of a netlink dump. */
 const bufferLength = 65536
 const buffer = new Uint8Array(bufferLength)
-/** A dump is retried if a concurrent change interrupts it. */
+/** The maximum number of attempts at a netlink dump, which a concurrent change can interrupt. */
 const attempts = 5
 
-/** All links of this network namespace and their addresses, in the kernel's order. With `index`, only that link, if it exists. */
+/**
+ * Lists all links of this network namespace and their addresses, in the kernel's order. With `index`, lists only that
+ * link, if it exists.
+ */
 export function listInterfaces(
   descriptors: DescriptorTable,
   index?: number,
@@ -114,9 +117,9 @@ function readResponse(fd: number): SyscallResult<NetlinkMessage[]> {
   }
 }
 
-/** With more changed links, one dump is cheaper. */
+/** The maximum number of changed links that are read one by one. With more, one dump is cheaper. */
 const maxSingleReads = 16
-/** A safety net for changes that the kernel reports by no event. */
+/** The maximum age of the interface cache. It covers changes for which the kernel sends no event. */
 const maxAgeMs = 60_000
 
 /** The interfaces of this network namespace. Reads only the links that changed; the others keep their identity. */

@@ -17,7 +17,7 @@ export function sendToAllNodes(device: string, message: Uint8Array): SyscallResu
     return { ok: false, error: { code: "EADDRNOTAVAIL", message: text } }
   }
   return withIcmpv6Socket(device, index, ({ bindTo, send }) => {
-    // Refused while the address is tentative (RFC 4862 §5.4).
+    // The kernel refuses the bind while the address is tentative (RFC 4862 §5.4).
     const bound = bindTo(source.address)
     return bound.ok ? send(message, "ff02::1") : bound
   })

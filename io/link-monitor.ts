@@ -7,11 +7,16 @@ import { openSocket } from "./socket.ts"
 import { receive } from "./system-calls.ts"
 
 export interface LinkEvents {
-  /** Called at most once per loop iteration. It has no details, because events can be lost (ENOBUFS). */
+  /**
+   * Called after links or addresses have changed, at most once per loop iteration. It has no details, because events
+   * can be lost (ENOBUFS).
+   */
   changed(): void
-  /** A link or one of its addresses changed. `index` is undefined if events were lost. Called before `changed`. */
+  /**
+   * Called before `changed` when a link or one of its addresses has changed. `index` is undefined if events were lost.
+   */
   touched(index: number | undefined): void
-  /** An interface was deleted. */
+  /** Called when an interface was deleted. */
   onRemoved(index: number): void
 }
 

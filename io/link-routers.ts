@@ -24,7 +24,7 @@ export function discoverRouter(device: string): SyscallResult<string> {
   return { ok: false, error: { code: "EHOSTUNREACH", message } }
 }
 
-/** RFC 4861 §4.1. The kernel adds checksums. */
+/** A Router Solicitation (RFC 4861 §4.1). The kernel adds the checksum. */
 const routerSolicitation = Uint8Array.of(133, 0, 0, 0, 0, 0, 0, 0)
 /**
  * An Echo Request (RFC 4443 §4.1). A forwarding host ignores an advertisement without a MAC address, such as BIRD's,

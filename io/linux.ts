@@ -1,4 +1,7 @@
-/** Constants from the kernel's headers. They are the same on x86-64 and arm64. */
+/**
+ * Address families. This and the following constants come from the kernel's headers, and are the same on x86-64 and
+ * arm64.
+ */
 export const addressFamily = { ipv4: 2, ipv6: 10, netlink: 16, packet: 17 } as const
 export const socketType = { stream: 1, datagram: 2, raw: 3, nonBlocking: 0x800, closeOnExec: 0x80000 } as const
 export const socketLevel = { ip: 0, socket: 1, tcp: 6, ipv6: 41, packet: 263, netlink: 270 } as const
@@ -29,7 +32,7 @@ export const ipv6Option = {
 export const tcpOption = { md5Signature: 14, addAuthenticationKey: 38, removeAuthenticationKey: 39 } as const
 export const messageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
 export const socketProtocol = { icmpv6: 58 } as const
-/** `all` (ETH_P_ALL) also matches outgoing frames. */
+/** The EtherTypes to which packet sockets bind. `all` (ETH_P_ALL) also matches outgoing frames. */
 export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
 export const schedulingPolicy = { ordinary: 0, roundRobin: 2 } as const
 /** RLIMIT_RTTIME, see getrlimit(2). */

@@ -8,7 +8,7 @@ import type { SyscallResult } from "./outcome.ts"
 export interface KernelNeighbour {
   readonly address: string
   readonly interfaceIndex: number
-  /** Six bytes, or empty if the entry is unresolved or the link has no MAC addresses. */
+  /** The neighbor's MAC: six bytes, or empty if the entry is unresolved or the link has no MAC addresses. */
   readonly mac: Uint8Array
   readonly state: keyof typeof neighbourState
   readonly isRouter: boolean

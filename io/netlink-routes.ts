@@ -12,14 +12,14 @@ import { decodeNetlinkAttributes } from "./netlink.ts"
 
 /** A next hop of a kernel route, as in rtnetlink(7). */
 export interface KernelNextHop {
-  /** May be of another family than the route. It is then encoded as RTA_VIA. */
+  /** The address of the next hop. If its family differs from the route's, it is encoded as RTA_VIA. */
   readonly gateway: string
   readonly interfaceIndex: number
 }
 
 export interface KernelRoute {
   readonly table: number
-  /** Canonical CIDR text. */
+  /** The destination prefix, in canonical CIDR notation. */
   readonly prefix: string
   readonly metric: number
   /** One next hop, or several for ECMP, in the kernel's order. */
@@ -31,12 +31,12 @@ export interface KernelRule {
   readonly from: string
   readonly table: number
   readonly priority: number
-  /** Ignores routes with a prefix of at most this length. 0 ignores the default route. */
+  /** The prefix length up to which the rule ignores routes. With 0, it ignores only the default route. */
   readonly suppressPrefixLength?: number
 }
 
 const headerLength = 16
-/** The size of rtmsg and of fib_rule_hdr. */
+/** The size of the structs rtmsg and fib_rule_hdr, in bytes. */
 const bodyLength = 12
 /** The size of rtnexthop. */
 const hopLength = 8
@@ -173,10 +173,10 @@ export function encodeInputRouteLookup(from: string, to: string, interfaceIndex:
 
 /** A unicast route with its first next hop. */
 export interface UnicastRoute {
-  /** Canonical CIDR text. */
+  /** The destination prefix, in canonical CIDR notation. */
   readonly prefix: string
   readonly interfaceIndex: number
-  /** Absent for a directly connected prefix. */
+  /** The address of the next hop. Absent for a directly connected prefix. */
   readonly gateway?: string
 }
 

@@ -14,9 +14,9 @@ import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./n
 import { type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
 import { closeDescriptor, receive, setsockopt, socket, transmit } from "./system-calls.ts"
 
-/** Large enough for any datagram of a netlink dump. */
+/** The size of the receive buffer. It is large enough for any datagram of a netlink dump. */
 export const netlinkBufferBytes = 65_536
-/** A dump is retried if a concurrent change interrupts it. */
+/** The maximum number of attempts at a netlink dump, which a concurrent change can interrupt. */
 const attempts = 5
 
 /** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */

@@ -5,7 +5,7 @@ import { addressAttribute, addressFlag, linkAttribute, linkFlag, netlinkFlag, ne
 export interface NetlinkMessage {
   readonly type: number
   readonly flags: number
-  /** A view of the payload after the netlink header. */
+  /** The message's payload after the netlink header. It is a view into the datagram, not a copy. */
   readonly body: DataView
 }
 
@@ -54,7 +54,7 @@ export function splitNetlinkMessages(datagram: Uint8Array): NetlinkMessage[] {
   return messages
 }
 
-/** NLMSG_ERROR carries a negated errno. */
+/** Returns the negated errno that an NLMSG_ERROR carries. */
 export const readNetlinkError = (body: DataView): number => (body.byteLength < 4 ? 0 : body.getInt32(0, true))
 
 export interface NetlinkLink {

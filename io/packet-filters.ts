@@ -4,7 +4,7 @@ export type BpfInstruction = readonly [code: number, jumpTrue: number, jumpFalse
 const wordAt = 0x20
 const halfWordAt = 0x28
 const byteAt = 0x30
-/** Loads the length of the IPv4 header into the index register. */
+/** The BPF opcode that loads the length of the IPv4 header into the index register. */
 const headerLengthAt = 0xb1
 const halfWordBehindHeader = 0x48
 const byteBehindHeader = 0x50
@@ -72,7 +72,7 @@ const bfd: readonly BpfInstruction[] = [
   accept,
 ]
 
-/** Ports 61440 to 61503, above Linux's default ephemeral range. */
+/** The source ports of TCP probes: 61440 to 61503, above Linux's default ephemeral range. */
 const connectionPorts = { mask: 0xffc0, value: 0xf000 }
 
 /** Accepts IPv4 TCP from or to `connectionPorts`, and ICMP Destination Unreachable and Time Exceeded. */
@@ -98,7 +98,10 @@ const connections: readonly BpfInstruction[] = [
   accept,
 ]
 
-/** The IPv6 version of `connections`. Extension headers are not supported. */
+/**
+ * Accepts the IPv6 equivalents of the packets that the filter `connections` accepts. Extension headers are not
+ * supported.
+ */
 const connections6: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 12, 0x86dd],
@@ -121,7 +124,7 @@ const connections6: readonly BpfInstruction[] = [
 /** SKF_AD_OFF + SKF_AD_IFINDEX: a load from this offset gives the index of the interface that the frame belongs to. */
 const interfaceIndexOffset = 0xfffff008
 
-/** A load from this offset gives the packet type (SKF_AD_OFF + SKF_AD_PKTTYPE). */
+/** The offset from which a BPF load gives the packet type (SKF_AD_OFF + SKF_AD_PKTTYPE). */
 const packetTypeOffset = 0xfffff004
 /** The packet type of a frame for another host (PACKET_OTHERHOST in packet(7)). */
 const otherHost = 3

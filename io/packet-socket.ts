@@ -22,16 +22,16 @@ export interface PacketFilter {
   readonly receive?: "all-multicast" | "promiscuous"
 }
 export interface PacketHandlers {
-  /** The bytes are valid during the call only. */
+  /** Called for each received frame. The bytes are valid only during the call. */
   frame(bytes: Uint8Array): void
   /** Called when all frames that had arrived are read. During a flood it is called after `maxFramesPerRead` frames. */
   allRead?(): void
   error(error: SystemError): void
 }
 
-/** Longer received frames are truncated. */
+/** The length at which received frames are truncated. */
 const maxFrameBytes = 2048
-/** Limits each read, so that a flood does not starve messages and timers. */
+/** The maximum number of frames in one read, so that a flood does not starve messages and timers. */
 const maxFramesPerRead = 256
 
 /** An AF_PACKET socket that sends and receives Ethernet frames of one kind on one interface. */

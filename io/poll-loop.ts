@@ -21,7 +21,10 @@ const entryLength = 8
 const entryShorts = 4
 /** The maximum time without yielding to libuv. Node's own timers in this thread can be this late. */
 const maxWaitMs = 1000
-/** Further descriptors go to a `PollSet`, which costs one more system call for each packet. */
+/**
+ * The maximum number of descriptors that `ppoll` polls directly. Further ones go to a `PollSet`, which costs one more
+ * system call for each packet.
+ */
 const maxPolled = 24
 
 /**
@@ -35,7 +38,7 @@ export class PollLoop {
   #pollEntries = new Uint8Array(entryLength)
   #events = new Int16Array(this.#pollEntries.buffer)
   readonly #timeout = new Uint8Array(16)
-  /** A view of the timeout as struct timespec. */
+  /** The timeout of `ppoll`, viewed as a struct timespec. */
   readonly #timespec = new Uint32Array(this.#timeout.buffer)
   readonly #wake = getEventLoopDescriptor()
   readonly #timers: Timer[] = []

@@ -2,12 +2,15 @@ import type { DescriptorTable } from "./descriptors.ts"
 import { pollEvent, socketType } from "./linux.ts"
 import { closeDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
 
-/** struct epoll_event in 32-bit words. It is packed on x86-64 only. */
+/** The size of struct epoll_event and the offset of its data, in 32-bit words. The struct is packed on x86-64 only. */
 const [eventWords, dataWord] = process.arch === "x64" ? [3, 1] : [4, 2]
 const maxEvents = 256
 const operation = { add: 1, delete: 2 }
 
-/** Descriptors behind one epoll descriptor. `ppoll` costs time for each descriptor, epoll only for those that are ready. */
+/**
+ * A set of descriptors behind one epoll descriptor. `ppoll` costs time for each descriptor, epoll only for those that
+ * are ready.
+ */
 export class PollSet {
   readonly fd: number
   readonly #handlers = new Map<number, () => void>()

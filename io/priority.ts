@@ -4,10 +4,10 @@ import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.
 import type { Cancel, PollLoop } from "./poll-loop.ts"
 import { setLimit, setScheduler } from "./system-calls.ts"
 
-/** The thread loses real-time priority if it uses more than this share of a core in one second. */
+/** The share of a core that the thread may use in one second. If it uses more, it loses real-time priority. */
 const maxCpuShare = 0.1
 const secondMs = 1000
-/** The thread regains real-time priority after this many seconds below the limit. */
+/** The time that the thread must stay below `maxCpuShare` to regain real-time priority. */
 const lowLoadSeconds = 10
 /**
  * RLIMIT_RTTIME. The kernel kills the process if a real-time thread runs this long without blocking. It is a last

@@ -25,7 +25,7 @@ import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./out
 import { interfaceIndex, receive, transmit } from "./system-calls.ts"
 
 export type RoutingChange =
-  /** Replaces any route with the same table, prefix and metric. */
+  /** Adds a route, and replaces any with the same table, prefix and metric. */
   | { readonly kind: "set-route"; readonly route: KernelRoute }
   | { readonly kind: "remove-route"; readonly route: KernelRoute }
   | { readonly kind: "set-rule"; readonly rule: KernelRule }
@@ -34,12 +34,12 @@ export type RoutingChange =
 /** The result of a route lookup. */
 export interface RouteLookupResult {
   readonly interfaceIndex: number
-  /** Absent if the address is directly connected. */
+  /** The address of the next hop. Absent if the destination is directly connected. */
   readonly gateway?: string
 }
 
 export interface RoutingPort {
-  /** All routes and rules, of both families, that carry our protocol number. */
+  /** Lists the routes and rules of both families that carry Troupe's routing protocol number. */
   listOwned(): SyscallResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
   /** Applies the changes in order and returns one result for each. The changes are idempotent. */
   apply(changes: readonly RoutingChange[]): readonly SyscallResult<void>[]
@@ -54,7 +54,7 @@ export const createRoutingPort = (protocol: number): RoutingPort => ({
   reach,
 })
 
-/** Limits a batch, because all its errors must fit into the socket's receive buffer. */
+/** The maximum number of changes in a batch. All errors of a batch must fit into the socket's receive buffer. */
 const batchSize = 128
 
 function listOwned(protocol: number): ReturnType<RoutingPort["listOwned"]> {

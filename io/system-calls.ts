@@ -75,7 +75,7 @@ export const epollWait = native<[epoll: number, events: Int32Array, count: numbe
   "int epoll_wait(int epoll, void *events, int count, int timeoutMs)",
 )
 
-/** `entries` is an array of pollfd, `timeout` a timespec. The only call that waits. */
+/** ppoll(2), the only call here that waits. `entries` is an array of pollfd, and `timeout` is a timespec. */
 export const poll = native<[entries: Uint8Array, count: number, timeout: Uint8Array, mask: null]>(
   "int ppoll(void *entries, unsigned long count, const void *timeout, const void *mask)",
 )

@@ -10,7 +10,7 @@ export interface TcpTarget extends TcpOptions {
   readonly address: string
   readonly port: number
   readonly sourceAddress?: string
-  /** Connects to the router that is discovered on `device`. */
+  /** If true, the socket connects to the router that is discovered on `device`. */
   readonly unnumbered?: boolean
 }
 

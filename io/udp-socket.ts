@@ -29,7 +29,7 @@ export interface DatagramMetadata {
   readonly interfaceIndex: number
 }
 export interface DatagramHandlers {
-  /** The bytes are valid during the call only. */
+  /** Called for each received datagram. The bytes are valid only during the call. */
   datagram(bytes: Uint8Array, from: UdpEndpoint, arrival: DatagramMetadata): void
   error(error: SystemError): void
 }
@@ -41,9 +41,9 @@ export interface DatagramPort {
 /** Creates the datagram port for the thread that runs `loop`. */
 export const createDatagramPort = (loop: PollLoop): DatagramPort => ({ open: (at, on) => openUdpSocket(loop, at, on) })
 
-/** Longer received datagrams are truncated. */
+/** The length at which received datagrams are truncated. */
 const maxDatagramBytes = 2048
-/** Limits each read, so that a flood does not starve messages and timers. */
+/** The maximum number of datagrams in one read, so that a flood does not starve messages and timers. */
 const maxDatagramsPerRead = 256
 /** DSCP CS6 (network control). */
 const internetworkControl = 0xc0

@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8"
 import { adviseMemory, trimMemory } from "./system-calls.ts"
 
 const everyMs = 30_000
-/** By this time the threads of the daemon have started. */
+/** The delay before V8 is told to keep its heaps small. By then the threads of the daemon have started. */
 const startedMs = 10_000
 
 // From asm-generic/mman-common.h.

@@ -20,7 +20,7 @@ export interface Actor<Config, State, Message> {
 /** How a supervisor restarts its children. The strategies are those of Erlang/OTP. */
 export interface SupervisionPolicy {
   readonly strategy: "one_for_one" | "one_for_all" | "rest_for_one"
-  /** The supervisor itself crashes if there are more restarts than this within the window. */
+  /** The restart limit. The supervisor itself crashes if there are more restarts than this within the window. */
   readonly intensity: { readonly restarts: number; readonly withinMs: number }
   /** Delay before restart n of a child: min·2ⁿ up to max, plus or minus the jitter share. */
   readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly jitter: number }
@@ -55,7 +55,9 @@ export interface ThreadSpec<Message, ParentMessage = never> {
   readonly entry: ThreadEntry<Message>
   readonly restart?: RestartType
   readonly shutdownMs?: number
-  /** The worker is pinged every `everyMs` and terminated after `silentMs` without a reply. */
+  /**
+   * The check for a hung worker. The worker is pinged every `everyMs` and terminated after `silentMs` without a reply.
+   */
   readonly liveness?: { readonly everyMs: number; readonly silentMs: number }
   readonly started?: (child: ActorRef<Message>) => ParentMessage
 }
@@ -70,11 +72,14 @@ export type ThreadEntry<Message> =
   | { readonly kind: "module"; readonly url: string; readonly config: unknown }
   | { readonly kind: "inline"; readonly actor: Actor<unknown, unknown, Message>; readonly config: unknown }
 
-/** Describes how one incarnation of an actor ended. */
+/** Describes how one incarnation of an actor ended. An incarnation lasts from a start or restart to the next exit. */
 export type Exit = {
   readonly path: string
   readonly uid: number
-  /** `normal`: it stopped itself, or its parent stopped it. `crash`: see `error`. `gone`: the actor did not exist. */
+  /**
+   * Why the actor ended. `normal`: it stopped itself, or its parent stopped it. `crash`: see `error`. `gone`: it did
+   * not exist.
+   */
   readonly reason: "normal" | "crash" | "gone"
   readonly error?: string
 }

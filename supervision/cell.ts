@@ -30,7 +30,7 @@ export interface ResolvedChildSpec {
 
 type Watcher = (exit: Exit) => void
 
-/** An actor yields after this many messages, so that one full mailbox does not starve other actors. */
+/** The number of messages after which an actor yields, so that one full mailbox does not starve other actors. */
 const maxMessagesPerRun = 32
 
 /**
@@ -48,14 +48,14 @@ export class ActorCell extends NactActor implements Runnable {
   readonly mailbox: Mailbox
   phase: "waiting" | "starting" | "running" | "stopping" | "dead" = "waiting"
   handled = 0
-  /** A removed actor of the same name that is still stopping. This one starts after it has exited. */
+  /** A removed actor of the same name that is still stopping. This actor starts after that one has exited. */
   predecessor: ActorCell | undefined
   exit: Exit | undefined
   family: ChildSupervisor | undefined
   readonly context: ActorContext
   #state: unknown
   #started = false
-  /** A promise of `start` or `receive` is pending. */
+  /** True while a promise of `start` or `receive` is pending. */
   #inFlight = false
   #queued = false
   #isStopRequested = false

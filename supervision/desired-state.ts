@@ -13,18 +13,18 @@ import type { ActorRef } from "./reference.ts"
  *         ── full v4 ───────────────────────────────────────►
  */
 
-/** One step of a desired state. Plain data, so it can cross threads. */
+/** One update of a desired state. It is plain data, so it can cross threads. */
 export interface StateUpdate<Header, Key, Value> {
-  /** The incarnation of the owner. Versions of different incarnations are unrelated. */
+  /** The incarnation of the actor that owns the state. Versions of different incarnations are unrelated. */
   readonly owner: ActorRef<Resync>
-  /** Distinguishes the desired states of one owner. */
+  /** The name of the desired state, which distinguishes it from others of the same owner. */
   readonly topic: string
   /** The version that this update applies to. Absent if the update is the full state. */
   readonly baseVersion?: number
   readonly version: number
   /** The part of the state that belongs to no key. Absent if it is unchanged. */
   readonly header?: Header
-  /** An undefined value deletes the key. */
+  /** The new value of each changed key. An undefined value deletes the key. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
 
@@ -59,7 +59,7 @@ export class DesiredState<Header, Key, Value> {
     return this.#entries
   }
 
-  /** Undefined before the first `commit` or `restore`. */
+  /** The part of the state that belongs to no key. Undefined before the first `commit` or `restore`. */
   get header(): Header | undefined {
     return this.#header
   }
@@ -125,14 +125,15 @@ export class Replica<Header, Key, Value> {
     return this.#entries
   }
 
-  /** Undefined before the first full update. */
+  /** The part of the state that belongs to no key. Undefined before the first full update. */
   get header(): Header | undefined {
     return this.#header
   }
 
   /**
-   * Applies an update and returns the keys that changed, each with its previous value. Returns undefined for a version check
-   * and after a gap. After a gap, the replica keeps its state and requests the full state from the owner.
+   * Applies an update and returns the keys that changed, each with its previous value. Returns undefined if the update
+   * only checks the version, or if an earlier one was missed. In the latter case, the replica keeps its state and
+   * requests the full state from the owner.
    */
   apply(
     update: StateUpdate<Header, Key, Value>,

@@ -11,13 +11,16 @@ export interface Environment {
   readonly network: Network
   readonly packets: PacketPort
   readonly datagrams: DatagramPort
-  /** Absent in threads that do not manage kernel routes. */
+  /** Access to the kernel's routes and policy rules. Absent in threads that do not manage them. */
   readonly routing?: RoutingPort
-  /** Absent in threads that do not inspect the host's network configuration. */
+  /** Read-only access to the host's network configuration. Absent in threads that do not inspect it. */
   readonly host?: HostPort
   /** Requests or releases real-time priority for this thread. Absent if unsupported. */
   readonly realTime?: (wanted: boolean) => void
-  /** Set by the simulator. Each runnable actor is scheduled separately, so that the seed determines their order. */
+  /**
+   * If true, each runnable actor is scheduled separately. The simulator sets this, so that its seed determines their
+   * order.
+   */
   readonly interleave?: boolean
 }
 
@@ -50,7 +53,7 @@ export interface Random {
 
 /** An IP address and a port. */
 export interface Endpoint {
-  /** IPv4 dotted quad or IPv6, as text. */
+  /** The IPv4 or IPv6 address, as text. */
   readonly address: string
   readonly port: number
 }
@@ -101,7 +104,7 @@ export interface UdpPort {
 
 /** The address and socket options of a TCP listener. */
 export interface TcpListenOptions extends Endpoint {
-  /** Sets IPV6_V6ONLY, so that another listener can use the port for IPv4. */
+  /** If set, the listener has IPV6_V6ONLY, so that another listener can use the port for IPv4. */
   readonly onlyIpv6?: true
   /** Binds the listener to this interface or VRF. */
   readonly device?: string
@@ -130,17 +133,20 @@ export interface TcpKey {
 export interface TcpTarget extends Endpoint {
   readonly timeoutMs: number
   readonly sourceAddress?: string
-  /** Requires `Network.tcpMd5`. It must not appear in logs or errors. */
+  /** The TCP MD5 password (RFC 2385). It requires `Network.tcpMd5`, and must not appear in logs or errors. */
   readonly md5Password?: string
-  /** Requires `Network.tcpAo`. The key must not appear in logs or errors. */
+  /** The TCP-AO key (RFC 5925). It requires `Network.tcpAo`, and must not appear in logs or errors. */
   readonly authentication?: TcpAuthentication
-  /** Connects to the router that is discovered on `device`. `address` is then only a label. Requires `tcpRouting`. */
+  /**
+   * If true, the socket connects to the router that is discovered on `device`, and `address` is only a label. Requires
+   * `tcpRouting`.
+   */
   readonly unnumbered?: boolean
   /** Binds the socket to this interface or VRF. It is also the zone of a link-local address. */
   readonly device?: string
   /** The outgoing TTL or hop limit, from 1 to 255. Default: the kernel's. */
   readonly ttl?: number
-  /** The kernel drops segments with a lower TTL or hop limit (GTSM, RFC 5082). */
+  /** The lowest accepted TTL or hop limit. The kernel drops segments with a lower one (GTSM, RFC 5082). */
   readonly minimumTtl?: number
 }
 /** A Master Key Tuple of TCP-AO (RFC 5925 §3.1). It is used for the whole connection. */
@@ -165,11 +171,11 @@ export interface TcpHandlers {
 }
 /** One end of a TCP connection. */
 export interface TcpConnection {
-  /** Undefined until the connection is established. */
+  /** The local address and port. Undefined until the connection is established. */
   readonly local: Endpoint | undefined
   /** All addresses of the interface that has the local address. Available once the connection is established. */
   readonly interfaceAddresses?: readonly string[]
-  /** The peer. For an unnumbered target, this is the discovered router. */
+  /** The peer's address and port. For an unnumbered target, this is the discovered router. */
   readonly remote: Endpoint
   /** Queues the bytes. Returns false if the caller should wait for `drained`. */
   send(bytes: Uint8Array): boolean
@@ -186,7 +192,10 @@ export interface TcpConnection {
 
 /** Lists network interfaces and opens packet sockets on them. */
 export interface PacketPort {
-  /** `cached` is for callers of `watchInterfaces`: only links with an event are read again, and the others keep their identity. */
+  /**
+   * Lists the network interfaces. Callers of `watchInterfaces` can pass `cached`: then only links with an event are
+   * read again, and the others keep their identity.
+   */
   interfaces(source?: "cached"): Outcome<readonly NetworkInterface[]>
   /** Calls `changed` after any change of links or addresses. The caller should then read `interfaces` again. */
   watchInterfaces(changed: () => void): Outcome<Cancel>
@@ -198,7 +207,7 @@ export interface PacketPort {
 /** Selects gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
 export interface CaptureFilter {
   readonly interfaceIndex: number
-  /** IPv4 or IPv6, as text. */
+  /** The IPv4 or IPv6 address whose packets are captured, as text. */
   readonly address: string
   /** The socket of this speaker's gossip. Undefined if gossip is off. */
   readonly gossip: Endpoint | undefined
@@ -208,17 +217,17 @@ export interface CaptureFilter {
 export interface NetworkInterface {
   readonly name: string
   readonly index: number
-  /** Six bytes, or empty if the link has no MAC address. */
+  /** The interface's MAC: six bytes, or empty if the link has none. */
   readonly mac: Uint8Array
-  /** Administratively up and with carrier. */
+  /** True if the interface is administratively up and has carrier. */
   readonly up: boolean
   readonly broadcast: boolean
-  /** No ARP on this link (IFF_NOARP). */
+  /** True if the link does not use ARP (IFF_NOARP). */
   readonly noArp: boolean
   readonly loopback: boolean
   /** True for a member of a bridge, bond, team or VRF. */
   readonly hasMaster: boolean
-  /** The interface index of that master. */
+  /** The interface index of the bridge, bond, team or VRF that this interface is a member of. */
   readonly masterIndex?: number
   readonly addresses: readonly {
     readonly address: string
@@ -231,6 +240,7 @@ export interface NetworkInterface {
 export interface PacketFilter {
   readonly interfaceIndex: number
   /**
+   * The kind of frames to receive:
    * - `arp`: ARP requests.
    * - `arp-claim`: ARP replies and gratuitous requests.
    * - `bfd`: single-hop BFD control and echo packets over IPv4.
@@ -245,12 +255,12 @@ export interface PacketFilter {
     | "bfd"
     | "connection"
     | "connection-ipv6"
-  /** Puts the interface into this mode while the socket is open. */
+  /** The receive mode that the interface is put into while the socket is open. */
   readonly receive?: "all-multicast" | "promiscuous"
 }
 /** Callbacks for a packet socket. */
 export interface PacketHandlers {
-  /** `bytes` is valid only during the call. Copy it to keep it. */
+  /** Called for each received frame. `bytes` is valid only during the call. Copy it to keep it. */
   frame(bytes: Uint8Array): void
   /** Called when all frames that had arrived are read. During a flood it is called after some hundred frames. */
   allRead?(): void
@@ -280,21 +290,21 @@ export interface DatagramBinding extends Endpoint {
   readonly shared?: true
 }
 export interface DatagramHandlers {
-  /** `bytes` is valid only during the call. Copy it to keep it. */
+  /** Called for each received datagram. `bytes` is valid only during the call. Copy it to keep it. */
   datagram(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata): void
   error(error: NetworkError): void
 }
 /** The ancillary data of a received datagram. */
 export interface DatagramMetadata {
-  /** The destination address. */
+  /** The destination address of the datagram. */
   readonly to: string
-  /** TTL or hop limit as it arrived. */
+  /** The TTL or hop limit with which the datagram arrived. */
   readonly ttl: number
   readonly interfaceIndex: number
 }
 /** A UDP socket that was opened with `DatagramPort`. */
 export interface DatagramSocket {
-  /** `scopeId` is the index of the interface through which a link-local IPv6 address is reached. */
+  /** Sends a datagram. `scopeId` is the index of the interface through which a link-local IPv6 address is reached. */
   send(bytes: Uint8Array, to: Endpoint, scopeId?: number): Outcome<void>
   close(): void
 }
@@ -311,7 +321,7 @@ export interface RoutingPort {
 /** A route in a kernel routing table. */
 export interface KernelRoute {
   readonly table: number
-  /** Canonical CIDR text. */
+  /** The destination prefix, in canonical CIDR notation. */
   readonly prefix: string
   readonly metric: number
   /** One next hop, or several for ECMP. An IPv4 route may have an IPv6 gateway. */
@@ -322,12 +332,12 @@ export interface KernelRule {
   readonly from: string
   readonly table: number
   readonly priority: number
-  /** Ignores routes with a prefix of at most this length. 0 ignores the default route. */
+  /** The prefix length up to which the rule ignores routes. With 0, it ignores only the default route. */
   readonly suppressPrefixLength?: number
 }
 /** One change to the kernel's routes or policy rules. */
 export type RoutingChange =
-  /** Replaces any route with the same table, prefix and metric. */
+  /** Adds a route, and replaces any with the same table, prefix and metric. */
   | { readonly kind: "set-route"; readonly route: KernelRoute }
   | { readonly kind: "remove-route"; readonly route: KernelRoute }
   | { readonly kind: "set-rule"; readonly rule: KernelRule }
@@ -357,15 +367,15 @@ export interface HostPort {
 export interface HostNeighbour {
   readonly address: string
   readonly interfaceIndex: number
-  /** Six bytes, or empty if the entry is unresolved. */
+  /** The neighbor's MAC: six bytes, or empty if the entry is unresolved. */
   readonly mac: Uint8Array
   readonly state: "incomplete" | "reachable" | "stale" | "delay" | "probe" | "failed" | "noarp" | "permanent"
 }
 /** A unicast route with its first next hop. */
 export interface HostRoute {
-  /** Canonical CIDR text. */
+  /** The destination prefix, in canonical CIDR notation. */
   readonly prefix: string
   readonly interfaceIndex: number
-  /** Absent for a directly connected prefix. */
+  /** The address of the next hop. Absent for a directly connected prefix. */
   readonly gateway?: string
 }

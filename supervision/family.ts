@@ -3,7 +3,7 @@ import { Fifo } from "./fifo.ts"
 import { defaultPolicy, type SupervisorEffect, onExit, type SupervisedChild, type Supervisor } from "./policy.ts"
 import type { Cancel } from "./environment.ts"
 
-/** Under one_for_one, siblings are independent and wait at most this long for a child to start. */
+/** The maximum time for which a starting child delays its siblings under one_for_one, where they are independent. */
 const siblingWaitMs = 5_000
 
 interface Child extends SupervisedChild {
@@ -175,7 +175,7 @@ export class ChildSupervisor {
     }
   }
 
-  /** Stops the affected siblings one by one, then starts the plan's delay. */
+  /** Stops the siblings that a restart affects, one by one, and then starts the restart delay. */
   #clear(plan: RestartPlan, stop: string[]): void {
     if (this.#stopped !== undefined) return
     for (let id = stop.shift(); id !== undefined; id = stop.shift()) {
@@ -268,7 +268,7 @@ export class ChildSupervisor {
   }
 }
 
-/** Returns the nearest predecessor that has not exited. */
+/** Returns the nearest earlier actor of the same name that has not exited. */
 function findLivePredecessor(cell: ActorCell | undefined): ActorCell | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

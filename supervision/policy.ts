@@ -11,7 +11,7 @@ export const defaultPolicy: SupervisionPolicy = {
 /** The state of a child that restart decisions depend on. */
 export interface SupervisedChild {
   readonly restart: RestartType
-  /** Consecutive restarts without a stable period between them. */
+  /** The number of consecutive restarts without a stable period between them. */
   readonly failures: number
   /** The monotonic time at which `start` succeeded. Undefined until then. */
   readonly readySinceMs: number | undefined

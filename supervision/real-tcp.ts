@@ -180,7 +180,7 @@ function connectionOf(socket: net.Socket, remote: Endpoint): TcpConnection {
   let local: Endpoint | undefined
   let zone: string | undefined
   return {
-    // Cached, because Node clears it on close and the status of a closed session includes it.
+    // The local end is cached, because Node clears it on close and the status of a closed session includes it.
     get local() {
       if (local !== undefined) return local
       // Strip the zone from a link-local address.

@@ -9,7 +9,10 @@ export interface ActorRef<in M> {
   readonly thread: string
   /** Full path in the tree, across threads: `/speaker/layer2/eth0`. */
   readonly path: string
-  /** The incarnation. 0 refers to the current actor at the path, so that the reference survives restarts. */
+  /**
+   * The ID of the actor's incarnation, which changes at each restart. 0 refers to the current actor at the path, so
+   * that the reference survives restarts.
+   */
   readonly uid: number
   readonly [accepts]?: (message: M) => void
 }

@@ -15,7 +15,7 @@ const slowMs = 0.1
 export class RunQueue {
   readonly #environment: Environment
   readonly #ready = new Fifo<Runnable>()
-  /** Starts, exits and stops. They run before messages, so that a shutdown is fast under load. */
+  /** The queued starts, exits and stops. They run before messages, so that a shutdown is fast under load. */
   readonly #lifecycle = new Fifo<Runnable>()
   #afterSlice: (() => void)[] = []
   #armed = false

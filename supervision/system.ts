@@ -11,7 +11,7 @@ export type { DeadLetterReason } from "./counters.ts"
 export type { DeadLetter } from "./kernel.ts"
 
 export interface SystemOptions {
-  /** A descriptive name. It is not part of actor paths. */
+  /** A descriptive name of the actor system. It is not part of actor paths. */
   readonly name: string
   readonly environment: Environment
   readonly log: Log

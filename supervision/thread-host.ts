@@ -30,7 +30,7 @@ export interface ModuleThread {
   readonly started: ResolvedChildSpec["started"]
 }
 
-/** A thread that does not answer for four to six seconds is replaced. */
+/** The default check for a hung worker. A thread that does not answer for four to six seconds is replaced. */
 export const defaultLiveness = { everyMs: 2_000, silentMs: 6_000 }
 /** The timeout for a new worker to call `serveThread`. */
 const loadMs = 30_000
@@ -38,8 +38,8 @@ const loadMs = 30_000
 const terminateMs = 5_000
 const snapshotMs = 1_000
 /**
- * A worker that hangs in a system call cannot be terminated, and keeps about 12 MiB. At this limit, a restart waits for one to
- * exit.
+ * The maximum number of hung workers. One that hangs in a system call cannot be terminated, and keeps about 12 MiB. At
+ * this limit, a restart waits for one to exit.
  */
 const maxHungWorkers = 2
 /** The pending exits of hung workers, by module URL. */

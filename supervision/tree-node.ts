@@ -38,7 +38,7 @@ const statusOf = {
   dead: "stopping",
 } as const
 
-/** A child between its exit and its restart. */
+/** Returns the snapshot of a child that has exited and waits for its restart. */
 function restartingNode(
   parent: ActorCell,
   spec: ResolvedChildSpec,

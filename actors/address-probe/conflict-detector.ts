@@ -10,7 +10,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { compileInterfacePattern, decideInterfaceUse } from "../layer2/selection.ts"
 
 export interface ConflictDetectorConfig {
-  /** Regular expression in Go's syntax. Interfaces whose name matches are not probed. */
+  /** A regular expression in Go's syntax for the names of interfaces that are not probed. */
   readonly excludeInterfaces?: string
 }
 
@@ -21,7 +21,7 @@ export interface DetectConflict {
   readonly replyTo: ActorRef<AddressProbeResult>
 }
 
-/** Delay after each probe. It limits a node to three probes per second, because switches rate-limit ARP. */
+/** The delay after each probe. It limits a node to three probes per second, because switches rate-limit ARP. */
 const intervalMs = 340
 const maxInterfaces = 3
 
@@ -92,7 +92,10 @@ async function probe(
   return sent.ok ? result : { kind: "failed" }
 }
 
-/** An IPv6 retry is an ordinary solicitation, for responders that ignore duplicate address detection. */
+/**
+ * Builds an ARP or NDP probe. An IPv6 retry is an ordinary Neighbor Solicitation, for hosts that ignore duplicate
+ * address detection.
+ */
 function probeFrame({ mac, addresses }: NetworkInterface, target: Ip, isRetry: boolean): Uint8Array {
   if (getIpFamily(target) === "ipv4") return buildArpRequestFrame({ mac, senderIp: undefined, target, to: undefined })
   const linkLocal = isRetry ? addresses.find(({ address }) => address.startsWith("fe80:")) : undefined

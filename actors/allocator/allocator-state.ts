@@ -24,9 +24,9 @@ import type { RetentionPersister } from "./retention-sync.ts"
 /** The allocator's settings, and the actors that it sends to. */
 export interface AllocatorConfig {
   readonly writer: ActorRef<StatusWriterMessage>
-  /** Absent if the history is off. */
+  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
-  /** Only Services of this class are managed. Empty selects Services without a class. */
+  /** The `loadBalancerClass` of the Services to manage. Empty selects Services without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
   /** How long and where released addresses are retained. Absent if retention is off. */
@@ -47,18 +47,18 @@ export interface ServiceActorEntry {
   facts: ServiceFacts
   readonly ref: ActorRef<ServiceReconcileRequest>
   last: ServiceReconcileResult | undefined
-  /** The Service has been reconciled at least once. */
+  /** True once the Service has been reconciled. */
   hasStarted: boolean
-  /** The Service has changed since its last decision. */
+  /** True if the Service has changed since its last decision. */
   isDirty: boolean
-  /** The Service was deleted during its reconcile. Its actor stops afterwards. */
+  /** True if the Service was deleted during its reconcile. Its actor stops afterwards. */
   isDeleted: boolean
 }
 
 interface RunningReconcile {
   readonly key: ServiceKey
   readonly mode: ServiceReconcileRequest["mode"]
-  /** An address or port was released during this reconcile. */
+  /** True if an address or port was released during this reconcile, so that its decision may be out of date. */
   mayHaveChanged: boolean
 }
 
@@ -66,31 +66,37 @@ export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolActorEntry>
   directory: PoolActorDirectory
-  /** Every pool actor has started at least once. */
+  /** True once every pool actor has started. */
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
   readonly poolStatusesDue: Set<string>
   readonly services: Map<ServiceKey, ServiceActorEntry>
   /** Services to requeue when an address, port or sharing key is released. */
   readonly waitingForRelease: Set<ServiceKey>
-  /** The initial list of all watched resources is complete. */
+  /** True once the initial list of all watched resources is complete. */
   isSynced: boolean
   /** The active pools. Undefined until a configuration is valid. */
   snapshot: ReadonlyMap<string, Pool> | undefined
   /** Errors in the latest configuration. If there are any, the last valid configuration stays active. */
   errors: readonly ValidationError[]
   reported: ConfigurationCondition | undefined
-  /** `adopting`: existing assignments are registered with the pools. `serving`: new addresses can be assigned. */
+  /**
+   * The allocator's phase. In `adopting`, it registers the addresses that Services already have with the pools. In
+   * `serving`, it also assigns new ones.
+   */
   phase: "adopting" | "serving"
-  /** Services whose existing addresses must still be registered, in order. */
+  /** The Services whose existing addresses must still be registered with the pools, in order. */
   adopting: Set<ServiceKey>
-  /** Services that wait for a decision. */
+  /** The queue of Services that wait for an allocation decision. */
   readonly converging: ReconcileQueue
   readonly reservations: Reservations
   /** Keeps retained addresses in their ConfigMap. Undefined until the initial list is complete, and if retention is off. */
   retentionSync: RetentionPersister | undefined
   readonly probes: ConflictProbeCoordinator | undefined
-  /** Services that wait for the pool of their retained address. Defined only shortly after a pool was created. */
+  /**
+   * The Services whose retained (previous) address is in a pool that does not exist yet. Defined only shortly after a
+   * pool was created, when more pools may follow.
+   */
   waitingForPool: Set<ServiceKey> | undefined
   /** Services whose actor crashed during a reconcile, with the mode to repeat after its restart. */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
@@ -102,10 +108,13 @@ export interface AllocatorState {
   readonly deciding: WorkMeter
   /** Processing times of configuration changes. */
   readonly configuring: WorkMeter
-  /** Number of Service and configuration updates, and of those that left a Service without an address. */
+  /**
+   * The number of Service and configuration updates. `updateErrors` counts those that left a Service without an
+   * address.
+   */
   updates: number
   updateErrors: number
-  /** Every Service from the initial list has been reconciled. */
+  /** True once every Service from the initial list has been reconciled. */
   isReady: boolean
 }
 

@@ -161,7 +161,10 @@ function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", 
   context.send(state.config.writer, { kind: "event", event })
 }
 
-/** Writes the status of changed pools. Waits during adoption, when the counters are too low. */
+/**
+ * Writes the status of changed pools. Waits until all existing addresses are registered, because the counters are too
+ * low before that.
+ */
 function writePoolStatuses(state: AllocatorState, context: AllocatorContext): void {
   if (state.phase === "adopting" || !state.arePoolsUp) {
     context.timers.set("pool-statuses", statusEveryMs, { kind: "pool-statuses-due" })

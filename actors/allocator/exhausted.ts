@@ -2,7 +2,10 @@ import type { AllocatorState } from "./allocator-state.ts"
 import type { PoolResponse, PoolRequest } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 
-/* A cache of exhausted pools. It saves a request to each full pool for every Service that has no sharing key. */
+/*
+ * The functions in this file maintain a cache of exhausted pools. With it, a Service without a sharing key need not
+ * send a request to each full pool.
+ */
 
 type State = Pick<AllocatorState, "directory" | "running">
 

@@ -27,9 +27,9 @@ import type { Context } from "../../supervision/actor.ts"
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
 export type PoolMessage =
-  /** Adoption is complete. The pool may now assign free addresses. */
+  /** Reports that all existing addresses are registered, so that the pool may assign free ones. */
   | { readonly kind: "serve" }
-  /** Replaces the reservations of these addresses. */
+  /** Replaces the pool's reservations for the listed addresses. */
   | { readonly kind: "reserve"; readonly reservations: PoolReservations }
   /** Registers addresses that a Service already has. Accepted in every phase. */
   | {
@@ -46,20 +46,20 @@ export type PoolReply =
   /** The pool actor has restarted and does not yet know which addresses are free. */
   | { readonly kind: "not-serving" }
 
-/** Starts the reconcile of a Service. Only one runs at a time. */
+/** A request to a Service's actor to reconcile the Service. Only one reconcile runs at a time. */
 export interface ServiceReconcileRequest {
   readonly kind: "reconcile"
-  /** `adopt`: only register the existing addresses. `converge`: make a decision and apply it. */
+  /** The work to do: `adopt` only registers the existing addresses, and `converge` makes a decision and applies it. */
   readonly mode: "adopt" | "converge"
   readonly service: ServiceFacts
   readonly pools: PoolActorDirectory
   readonly hints: AllocationHints
-  /** This is the Service's first reconcile, so no pool holds an address for it. */
+  /** True for the Service's first reconcile, when no pool holds an address for it. */
   readonly isFirst: boolean
   readonly replyTo: ActorRef<ServiceReconcileResult>
 }
 
-/** The active pools. Replaced when they change or become exhausted. */
+/** The active pools and their actors. The object is replaced when a pool changes or becomes exhausted. */
 export interface PoolActorDirectory {
   readonly definitions: ReadonlyMap<string, Pool>
   readonly refs: ReadonlyMap<string, ActorRef<PoolMessage>>
@@ -73,7 +73,7 @@ export interface ServiceReconcileResult {
   readonly assignment: ServiceAssignment | undefined
   /** True if no pool holds an address for this Service other than those in `assignment`. */
   readonly isCertain: boolean
-  /** The Service released an address, a port or a sharing key that other Services may be waiting for. */
+  /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
   readonly hasReleasedAddress: boolean
   readonly verdict: AllocationVerdict | undefined
 }
@@ -82,7 +82,7 @@ export interface ServiceReconcileResult {
 export type StatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "desire"; readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
-  /** Drops the pending write because the watch shows it, or a later change. */
+  /** Drops a Service's pending status write, because the watch has delivered that status or a later one. */
   | { readonly kind: "settled"; readonly key: ServiceKey }
   | { readonly kind: "pending-write"; readonly key: ServiceKey; readonly replyTo: ActorRef<PendingWrite | undefined> }
   | { readonly kind: "event"; readonly event: ServiceEvent }
@@ -91,7 +91,7 @@ export type StatusWriterMessage =
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<StatusWriterMetrics> }
 
 export interface StatusWriterMetrics {
-  /** Writes of Service statuses. A conflict counts as an error. */
+  /** The work queue metrics of Service status writes. A conflict counts as an error. */
   readonly writing: WorkCounts
   readonly workers: number
 }
@@ -138,9 +138,9 @@ export interface AllocatorMetrics {
   readonly addresses: readonly { readonly service: ServiceKey; readonly ip: string }[]
   /** Number of reconciles since the allocator started. */
   readonly reconciles: number
-  /** `addresses` counts released addresses that are still retained. */
+  /** The metrics of address retention. `addresses` counts released addresses that are kept for their former Service. */
   readonly retention: { readonly addresses: number; readonly evictions: number; readonly errors: number }
-  /** Completed address probes by result. */
+  /** The number of completed address conflict probes, by result. */
   readonly probes: Readonly<Record<string, number>>
   readonly deciding: WorkCounts
   readonly configuring: WorkCounts
@@ -149,13 +149,13 @@ export interface AllocatorMetrics {
   /** Number of updates that left a Service without its addresses. */
   readonly updateErrors: number
   readonly configuration: {
-    /** A valid configuration has been loaded at least once. */
+    /** True once a valid configuration has been loaded. */
     readonly loaded: boolean
-    /** The latest configuration is invalid. */
+    /** True if the latest configuration is invalid. */
     readonly stale: boolean
     readonly errors: readonly ValidationError[]
   }
-  /** The initial sync is complete, or cannot start because the configuration is invalid. */
+  /** True if the initial sync is complete, or cannot start because the configuration is invalid. */
   readonly ready: boolean
 }
 

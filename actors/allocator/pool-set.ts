@@ -11,8 +11,8 @@ import { findAddressesInConfiguration } from "../../decisions/allocation/address
 import { hasProbeAnnotation } from "../../config/pools.ts"
 
 /**
- * After a pool is created, Services wait this long for the pool of their retained address. A restore creates pools one
- * by one, and without the wait all Services would take addresses from the first.
+ * The time after the creation of a pool for which Services wait for the pool of their retained address. A restore
+ * creates pools one by one, and without the wait all Services would take addresses from the first.
  */
 const poolWaitMs = 5_000
 
@@ -52,7 +52,10 @@ export function applyPoolConfiguration(
   startResync(state, updatePoolActors(state, pools, context))
 }
 
-/** Reports the condition if it has changed. The history also records every activated configuration. */
+/**
+ * Reports whether the configuration is valid, if that has changed. Also records each activated configuration in the
+ * history.
+ */
 function report(
   state: AllocatorState,
   condition: ConfigurationCondition,

@@ -14,7 +14,10 @@ export interface PoolActorConfig {
 interface PoolState {
   readonly allocator: ActorRef<AllocatorInternalMessage>
   readonly addresses: PoolAllocator
-  /** False until adoption is complete. Before that, an address that looks free may be in use. */
+  /**
+   * True once all existing addresses are registered with the pool. Before that, an address that looks free may be in
+   * use.
+   */
   readonly isServing: boolean
   /** The counters last sent to the allocator. */
   readonly lastSent: PoolCounters

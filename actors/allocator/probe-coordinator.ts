@@ -15,9 +15,12 @@ import type { AllocatorContext } from "./messages.ts"
 
 const timeoutMs = 2_000
 const maxNodes = 3
-/** A probe result is reused for at least this long. */
+/** The minimum time for which the result of a conflict probe is reused, by result. */
 const validForMs = { free: 10_000, conflict: 60_000 } as const
-/** Limits memory and the ConfigMap if a host answers for a whole pool, as with proxy ARP. */
+/**
+ * The maximum number of stored probe results. It bounds memory and the ConfigMap if a host answers for a whole pool, as
+ * with proxy ARP.
+ */
 const maxResults = 4_096
 
 /** A probe that has ended, with the Services to reconcile again. `mac` is that of the host that answered. */
@@ -156,7 +159,9 @@ export class ConflictProbeCoordinator {
     if (this.#results.size > maxResults && oldest !== undefined) this.#setResult(oldest, undefined)
   }
 
-  /** Selects among the nodes of the pool's L2Advertisements, or among all nodes if there are none. */
+  /**
+   * Selects the nodes that probe an address: from those of the pool's L2Advertisements, or from all if there are none.
+   */
   #selectNodes(address: Ip): readonly string[] {
     const facts = this.#configuration
     if (facts === undefined) return []
@@ -171,7 +176,10 @@ export class ConflictProbeCoordinator {
   }
 }
 
-/** Returns the number of bits after the common prefix. A node with a small distance is probably in the same subnet. */
+/**
+ * Returns how many bits follow the common prefix of `address` and the node's closest address. A node with a small
+ * result is probably in the same subnet.
+ */
 function distanceBits({ internalIPs }: NodeFacts, address: Ip): number {
   const own = internalIPs.filter((ip) => getIpFamily(ip) === getIpFamily(address))
   return Math.min(128, ...own.map((ip) => (ipToNumber(ip) ^ ipToNumber(address)).toString(2).length))

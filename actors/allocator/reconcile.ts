@@ -14,16 +14,16 @@ import { findPendingProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 /*
- * Services are reconciled one at a time, which makes allocation deterministic. After a start, a pool change or a pool
- * crash, all existing addresses are adopted before any new one is assigned.
+ * The timeout of one reconcile. Services are reconciled one at a time, which makes allocation deterministic. After a
+ * start, a pool change or a pool crash, all existing addresses are registered before any new one is assigned.
  */
 
 const reconcileTimeoutMs = 60_000
 const retryMs = 100
 
 /**
- * Queues the Services affected by these pools for adoption and then for a decision. Skips Services that are fully
- * served by other pools.
+ * Queues the Services that these pools affect: first to register their existing addresses, then for a decision. Skips
+ * Services that are fully served by other pools.
  */
 export function startResync(state: AllocatorState, changed: ReadonlySet<string> | "everything"): void {
   const affected = state.services.entries().filter(([key, { last }]) => {

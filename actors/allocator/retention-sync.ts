@@ -4,12 +4,15 @@ import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-st
 import type { RetentionTable } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
 
-/** Changes are collected for this long, plus 1 ms for every `bytesPerMs` stored, which limits the load on etcd. */
+/**
+ * The time for which changes are collected before a write. It grows by 1 ms for every `bytesPerMs` stored, which limits
+ * the load on etcd.
+ */
 const batchMs = 1_000
 const bytesPerMs = 30
 /** Interval of the expiry check, and the upper limit of the retry delay. */
 const idleMs = 30_000
-/** Allocation starts without the stored records after this many failed reads. */
+/** The number of failed reads after which allocation starts without the stored records. */
 const maxInitialReads = 3
 const fields = { op: "addressRetention", configMap: retentionConfigMap }
 
@@ -30,14 +33,20 @@ export class RetentionPersister {
   #isExpected: boolean
   #isStale = true
   #canWrite = false
-  /** The latest resource version that the watch delivered and `sync` has not checked; empty after a deletion. */
+  /**
+   * The latest resource version of the ConfigMap that the watch delivered and `sync` has not checked. Empty after a
+   * deletion.
+   */
   #watchedVersion: string | undefined
   #savedRevision = -1
   #failures = 0
   #dueMs = Number.POSITIVE_INFINITY
   #running: Promise<void> | undefined
 
-  /** Starts reading at once. `isExpected`: Troupe has run in this cluster before, so a missing ConfigMap is a loss. */
+  /**
+   * Starts to read the ConfigMap. `isExpected` is true if Troupe has run in this cluster before, so that a missing
+   * ConfigMap means lost data.
+   */
   constructor(table: RetentionTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
     this.#table = table
     this.#store = store
@@ -73,7 +82,7 @@ export class RetentionPersister {
     })
   }
 
-  /** Writes the last batch. */
+  /** Writes the remaining changes to the ConfigMap. */
   async stop(): Promise<void> {
     await Promise.all([this.#watch.stop(), this.#running])
     if (!this.#isStale) await this.#write()

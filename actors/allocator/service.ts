@@ -36,23 +36,28 @@ import type { Assignment } from "../../decisions/allocation/pool-allocator.ts"
 import { getSharingConstraints } from "../../decisions/allocation/request.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
 
-/** Pools and the writer reply from memory, so a timeout indicates a failure. */
+/**
+ * The timeout of a request to a pool or to the status writer. Both reply from memory, so a timeout indicates a failure.
+ */
 const requestTimeoutMs = 10_000
 
 export interface ServiceAllocationConfig {
   readonly key: ServiceKey
   readonly allocator: ActorRef<AllocatorInternalMessage>
   readonly writer: ActorRef<StatusWriterMessage>
-  /** Absent if the history is off. */
+  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
 }
 
 interface ServiceState extends ServiceAllocationConfig {
   /** The addresses that the pools have granted. */
   readonly assignment: ServiceAssignment | undefined
-  /** False after a restart or an unanswered request, when any pool may hold an address for this Service. */
+  /**
+   * True if `assignment` is known to be complete. After a restart or an unanswered request, any pool may hold an
+   * address for this Service.
+   */
   readonly isCertain: boolean
-  /** The writer may have a pending write for this Service. */
+  /** True if the status writer may have a pending write for this Service. */
   readonly hasPendingWrite: boolean
 }
 
@@ -194,7 +199,10 @@ async function decideAndApply(
   return [{ ...now, hasPendingWrite }, toResult("done", now, step.value, mayHaveReleased(state, now))]
 }
 
-/** Consults the cache of exhausted pools, except for a pool in which this Service may just have released an address. */
+/**
+ * Returns the cached refusal of an exhausted pool, if any. Skips the cache if this Service may just have released an
+ * address in that pool.
+ */
 const cachedResponse = (
   { isCertain, assignment }: ServiceState,
   request: AllocationRequest,
@@ -204,7 +212,9 @@ const cachedResponse = (
     ? findCachedRefusal(exhausted, request)
     : undefined
 
-/** An actor that did not know its assignment may have released any address. */
+/**
+ * Returns true if a reconcile may have released an address. That is always so if the actor did not know its assignment.
+ */
 const mayHaveReleased = (before: ServiceState, now: ServiceState): boolean =>
   !before.isCertain || releasesAddress(before.assignment, now.assignment)
 

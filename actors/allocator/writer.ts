@@ -27,13 +27,15 @@ type Message =
 /** The state of one Service's status write. */
 interface Entry extends PendingWrite {
   readonly service: ServiceFacts
-  /** The precondition for the write: the watched version, or that of our own later write. */
+  /**
+   * The resource version that the write requires: the one from the watch, or the one from this actor's own later write.
+   */
   readonly resourceVersion: string
-  /** The phase is `delayed` after a failed write. It is retried after a back-off, or at once when the Service changes. */
+  /** The phase of the write. It is `delayed` after a failure, until the back-off ends or the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The latest decision made while a write was in flight. */
   readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
-  /** The entry is dropped when the write in flight completes. */
+  /** True if the write is no longer needed. The entry is dropped when the request in flight completes. */
   readonly isSettled: boolean
   readonly failures: number
 }
@@ -41,7 +43,7 @@ interface Entry extends PendingWrite {
 interface WriterState {
   readonly api: ClusterApi
   readonly entries: Map<ServiceKey, Entry>
-  /** Keys to write, in order. */
+  /** The Services whose status is ready to be written, in order. */
   readonly ready: Set<ServiceKey>
   readonly inFlight: Map<ServiceKey, Promise<void>>
   readonly writing: WorkMeter
@@ -157,7 +159,10 @@ function latestPendingWrite(entry: Entry | undefined): PendingWrite | undefined 
   return { uid: entry.uid, desired, written: false, basedOn, baseIngresses: withAttempted(entry) }
 }
 
-/** Adds the attempted status, because a write that reported a failure may still have been applied. */
+/**
+ * Returns the ingress lists that the Service's status may have. They include the attempted one, because a write that
+ * reported a failure may still have been applied.
+ */
 const withAttempted = ({ baseIngresses, desired }: Entry) =>
   [...baseIngresses, desired.ingress].slice(-maxBaseIngresses)
 
@@ -238,10 +243,10 @@ function onWriteCompleted(state: WriterState, key: ServiceKey, outcome: WriteOut
   context.timers.set(`retry ${key}`, Math.max(minDelayMs, delayMs), { kind: "retry", key })
 }
 
-/** A deleted Service counts as a success. */
+/** Returns true if the status was written or the Service no longer exists. */
 const isSuccess = ({ kind }: WriteOutcome) => kind === "written" || kind === "gone"
 
-/** Adds a jitter of ±20%. */
+/** Returns a delay with a jitter of ±20%. */
 const jittered = (ms: number, context: Context<Message>) =>
   ms * (0.8 + (0.4 * context.environment.random.u32()) / 2 ** 32)
 

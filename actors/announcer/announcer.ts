@@ -112,7 +112,10 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
 const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
   (Object.keys(a) as (keyof Parts)[]).every((part) => a[part] === b[part])
 
-/** Stores the endpoints of a Service. New ones wait only if all speakers make them wait; see `stabilizing-endpoints.ts`. */
+/**
+ * Stores the endpoints of a Service. Elections use new endpoints after a delay, if all speakers apply that delay; see
+ * `stabilizing-endpoints.ts`.
+ */
 function onEndpoints(
   state: AnnouncerState,
   key: ServiceKey,
@@ -328,10 +331,13 @@ function joinWhenReady(state: AnnouncerState, context: Context<AnnouncerMessage>
   if (membership.received !== undefined && !membership.settled) scheduleAcceptMembers(state, context)
 }
 
-/** A node with little CPU time needs some seconds to start. */
+/**
+ * The delay before the speaker logs why it has not joined gossip. A node with little CPU time needs some seconds to
+ * start.
+ */
 const joinWarningDelayMs = 10_000
 
-/** Logs what blocks this node from joining all speakers, once per reason. */
+/** Logs why this node has not joined the other speakers in gossip, once per reason. */
 function logJoinBlocker(
   state: AnnouncerState,
   lastLogged: string | undefined,

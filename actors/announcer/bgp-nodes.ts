@@ -13,7 +13,10 @@ import { findIneligibleReason } from "../../decisions/announcement/node-eligibil
 /** Counts the nodes that advertise a Service by BGP, including this node. */
 export type CountBgpNodes = (service: ServiceFacts, endpoints: EndpointFacts | undefined, poolName: string) => number
 
-/** Creates a counter for one view. All nodes apply the same rules, so this node can count the others. */
+/**
+ * Creates a `CountBgpNodes` for one view of the cluster. All nodes apply the same rules, so this node can count the
+ * others.
+ */
 export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): CountBgpNodes {
   const { nodes, speakers } = view
   const eligible = [...nodes.values()].filter(
@@ -27,7 +30,7 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): CountB
         (advertisement.peers.length === 0 || advertisement.peers.includes(peer.name)) &&
         isEmptyOrMatchesAny(peer.nodeSelectors, labels),
     )
-  /** Services that have the same pool and the same advertisements also have the same nodes. */
+  /** A cache of the advertising nodes. Services with the same pool and the same advertisements share an entry. */
   const known = new Map<string, ReadonlySet<string>>()
   return (service, endpoints, poolName) => {
     const advertisements = poolName

@@ -14,11 +14,11 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 export interface SpeakerConfiguration {
   /** The newest resources from the API server. */
   readonly facts: ConfigurationFacts | undefined
-  /** Names of its BGPPeers, valid or not. */
+  /** The names of all BGPPeers in the newest resources, valid or not. */
   readonly peerNames: ReadonlySet<string>
   /** The active configuration. */
   readonly snapshot: Snapshot | undefined
-  /** True if the newest resources were rejected. */
+  /** True if the newest custom resources were rejected. */
   readonly stale: boolean
   readonly errors: readonly string[]
   /** The announced Service that would lose its pool under the newest resources. */
@@ -44,7 +44,7 @@ export const initialConfiguration = (nowMs: () => number): SpeakerConfiguration 
 })
 
 export type ConfigurationVerdict =
-  /** `notes` describes settings that have no effect. */
+  /** The resources are accepted. `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: Snapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }

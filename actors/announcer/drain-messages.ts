@@ -30,6 +30,7 @@ export interface DrainedService {
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]
   /**
+   * The state of the Service's announcement on this node:
    * - `announced`: this node announces it and is not drained.
    * - `handing-over`: this node answers until `to` takes over.
    * - `moved`: other nodes announce it.
@@ -37,7 +38,7 @@ export interface DrainedService {
    * - `unannounced`: no other node can announce it.
    */
   readonly state: "announced" | "handing-over" | "moved" | "retained" | "unannounced"
-  /** The layer 2 leader after the drain. Absent if there is none, and for BGP. */
+  /** The node that answers ARP and NDP after the drain. Absent if there is none, and for BGP. */
   readonly to?: string
   /** True if no other node can announce the Service. */
   readonly isOnlyCandidate: boolean

@@ -22,15 +22,15 @@ import type { DecisionResult } from "./service.ts"
 export interface DrainState {
   /** True if `troupe drain` drained this node. */
   readonly drained: boolean
-  /** True if the node metadata in gossip shows the drain. */
+  /** True once this node's gossip metadata shows the drain. */
   readonly isPublished: boolean
   /** True while the speaker shuts down. */
   readonly leaving: boolean
   /** The Services to decide before the drain is published. Undefined once it is published. */
   readonly waitingFor: Set<ServiceKey> | undefined
-  /** The recipient of the shutdown plan. */
+  /** The actor that waits for the `ShutdownPlan`, if any. */
   readonly replyTo: ActorRef<ShutdownPlan> | undefined
-  /** The start time of each hand-over whose result the layer 2 thread has not reported. */
+  /** The start time of each hand-over whose result the layer 2 thread has not reported, by address. */
   readonly handingOver: Map<string, number>
   /** Counts hand-overs that the new leader confirmed (`confirmed`), and those that timed out. */
   readonly handOvers: { confirmed: number; timeout: number }
@@ -72,7 +72,10 @@ export function planShutdown(records: ServiceRecords, { table }: Layer2TableStat
   return { kind: "prepared", followed, withoutSuccessor: withoutSuccessor.sort() }
 }
 
-/** The thread ends a hand-over after two seconds. This time-out covers a thread that crashes before it reports. */
+/**
+ * The time after which a hand-over counts as ended without a report. The layer 2 thread ends one after two seconds, but
+ * it may crash before it reports that.
+ */
 const handOverWithinMs = 3000
 
 /** Records the start of a hand-over when the table entry of an address changes from `before` to `after`. */

@@ -24,7 +24,7 @@ import type { AnnouncerFacts } from "./facts.ts"
 import { type KnownMembers, decideLiveness } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
-/** The last input and result of the policy `spread`. */
+/** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
 export interface SpreadPolicyState {
   readonly entries: readonly SpreadEntry[]
   readonly spread: SpreadAssignment
@@ -71,7 +71,10 @@ export function updateSpread(before: SpreadPolicyState, facts: AnnouncerFacts, v
   return { entries, spread: isDeepStrictEqual(spread, before.spread) ? before.spread : spread }
 }
 
-/** Returns one entry per address, sorted. For a shared address, the first Service counts. */
+/**
+ * Returns the input of the policy `spread`: one entry per address, sorted. For a shared address, the first Service
+ * counts.
+ */
 function entriesOf({ records, endpoints }: AnnouncerFacts, view: ClusterView): readonly SpreadEntry[] {
   const byIp = new Map<string, SpreadEntry>()
   for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -81,7 +84,10 @@ function entriesOf({ records, endpoints }: AnnouncerFacts, view: ClusterView): r
   return [...byIp.values()].sort((a, b) => (a.ip < b.ip ? -1 : 1))
 }
 
-/** Returns undefined if the Service does not use `spread`. Endpoints matter only with `externalTrafficPolicy: Local`. */
+/**
+ * Returns a Service's input for the policy `spread`, or undefined if it uses another policy. Endpoints matter only with
+ * `externalTrafficPolicy: Local`.
+ */
 function spreadEntry(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,

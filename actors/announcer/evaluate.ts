@@ -71,7 +71,10 @@ const namedInterfaces = ({ pools }: Snapshot): ReadonlySet<string> =>
       ),
   )
 
-/** Reads the resources, because the snapshot has only the BGPPeers of this node. */
+/**
+ * Returns the nodes that no BGPPeer selects, or undefined if there is no BGPPeer or one has no selector. Reads the
+ * resources, because the snapshot has only the BGPPeers of this node.
+ */
 function nodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet<string> | undefined {
   const selectors = configuration.facts?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
   if (selectors.length === 0 || selectors.some((selector) => selector.length === 0)) return undefined
@@ -79,7 +82,7 @@ function nodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet
   return new Set(facts.nodes.values().flatMap(({ name, labels }) => (isEmptyOrMatchesAny(all, labels) ? [] : [name])))
 }
 
-/** Rebuilds the view, and queues the Services that its changes affect. */
+/** Rebuilds the cluster-wide input of decisions (the view), and queues the Services that its changes affect. */
 export function refreshClusterView(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const before = state.view
   const view = buildView(state)
@@ -247,7 +250,7 @@ export function onServiceChanged(
   decideOneService(state, key, context)
 }
 
-/** After this many starts without a decision, a Service no longer blocks publishing. */
+/** The number of starts of a Service's actor after which its missing decision no longer blocks publishing. */
 const maxBlockingStarts = 3
 
 /** Queues a Service whose actor has started. Returns true if it has crashed so often that it stops blocking publishing. */

@@ -15,9 +15,9 @@ import type { StabilizingEndpoints } from "./stabilizing-endpoints.ts"
 export interface AnnouncerFacts {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
   readonly records: ServiceRecords
-  /** Finds records by the addresses in their Service's status and in their last decision. */
+  /** An index of `records` by the addresses in each Service's status and last decision. */
   readonly byAddress: NameIndex<Ip>
-  /** Finds records by the prefixes that they advertise. */
+  /** An index of `records` by the prefixes that each Service advertises. */
   readonly byPrefix: NameIndex<string>
   /** The endpoints that elections use, by Service. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
@@ -29,7 +29,7 @@ export interface AnnouncerFacts {
    */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
-  /** True after the initial list. */
+  /** True once the initial list from the API server is complete. */
   readonly synced: boolean
   /** The last reported state of the connection to the API server. */
   readonly connection: Omit<ApiMessage & { kind: "connection" }, "kind"> | undefined
@@ -45,9 +45,9 @@ export interface ServiceRecord {
   readonly actor: ActorRef<DecisionRequest>
   /** How often the Service's actor has started. */
   starts: number
-  /** The newest decision; kept while the actor restarts. */
+  /** The newest decision for the Service. It is kept while the Service's actor restarts. */
   decided: AnnouncementOutcome | undefined
-  /** The facts of the newest decision that was requested and has not arrived. */
+  /** The inputs of the newest decision that was requested from the Service's actor and has not arrived. */
   requested: DecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]

@@ -14,8 +14,8 @@ interface JoinState {
 const maxNamed = 5
 
 /**
- * Describes what blocks this node from joining all speakers. The text follows "waiting for". Returns undefined if it
- * has joined, or if gossip is off.
+ * Describes why this node has not joined all other speakers in gossip. The text follows "waiting for". Returns
+ * undefined if it has joined, or if gossip is off.
  */
 export function describeJoinBlocker({ config, facts, configuration, members }: JoinState): string | undefined {
   const { speakerAddresses, membership } = members

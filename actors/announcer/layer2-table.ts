@@ -15,12 +15,18 @@ import type { AnnouncerConfig } from "./wiring.ts"
 export interface Layer2TableState {
   /** The address table. Until it is published, it holds the previous announcer's table, which the thread still uses. */
   readonly table: DesiredState<Layer2TableHeader, Ip, Layer2Address>
-  /** True if the thread started before there was a table. */
+  /** True if the layer 2 thread started before there was an address table, and still waits for it. */
   readonly isWaiting: boolean
   readonly report: Layer2Report | undefined
-  /** The time of each take-over that no report lists yet. Changed in place. */
+  /**
+   * The time at which this node took over each address that the layer 2 thread's report does not list yet. Mutated in
+   * place.
+   */
   readonly taken: Map<Ip, number>
-  /** The time of each yield that no report lists yet. Changed in place. */
+  /**
+   * The time at which this node yielded each address that the layer 2 thread's report does not list yet. Mutated in
+   * place.
+   */
   readonly yielded: Map<Ip, number>
 }
 
@@ -38,7 +44,7 @@ const reportWithinMs = 1500
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
-/** Stores a report, and drops the expired take-overs and yields. */
+/** Stores a report of the layer 2 thread, and drops the expired take-overs and yields. */
 export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report, nowMs: number): Layer2TableState {
   const recent = (noted: ReadonlyMap<Ip, number>) => new Map([...noted].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
@@ -72,15 +78,15 @@ export function findOwnershipChanges({ report, taken, yielded }: Layer2TableStat
   }
 }
 
-/** The inputs of a table entry, besides the previous entry. */
+/** The facts from which an entry of the layer 2 address table is built, besides the previous entry. */
 export interface Layer2TableFacts {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly facts: Pick<AnnouncerFacts, "records" | "byAddress">
   /** Addresses that this node leads but yields, because the witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
-  /** The result of `listTakenOverAddresses`. */
+  /** The addresses that this node took over from failed nodes. */
   readonly taken: ReadonlySet<Ip>
-  /** Addresses whose hand-over has not ended. */
+  /** The addresses that this node is still handing over to their new leader. */
   readonly handingOver: ReadonlyMap<string, unknown>
 }
 

@@ -10,7 +10,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
 export interface KnownMembers {
   /** The addresses of the speaker Pods. Undefined until they are listed. */
   readonly speakerAddresses: readonly string[] | undefined
-  /** The addresses last sent to gossip. Undefined before the first join. */
+  /** The Pod addresses that gossip was last asked to join. Undefined before the first join. */
   readonly joined: readonly string[] | undefined
   readonly membership: GossipMembership
   /** The last known state of each member. A dead member is kept while its Node exists. */
@@ -64,7 +64,10 @@ export function acceptMembers({ speakers, received }: GossipMembership): GossipM
   return { speakers: alive(received), received, settled: true }
 }
 
-/** A suspect stays a candidate until it is declared dead, as in MetalLB: all speakers must agree on the candidates. */
+/**
+ * Returns the names of the alive and suspect members. As in MetalLB, a suspect stays a candidate until it is declared
+ * dead, because all speakers must agree on the candidates.
+ */
 const alive = (members: readonly Member[]): ReadonlySet<string> =>
   new Set(members.filter(({ state }) => state === "alive" || state === "suspect").map(({ name }) => name))
 
@@ -107,7 +110,7 @@ export function withContestedAddresses(
 export const toSegmentMemberState = (member: Member | undefined): WireMember["state"] =>
   member?.state === "left" ? "left" : member?.state === "alive" || member?.state === "suspect" ? "alive" : "dead"
 
-/** Returns the down links of all live members by name, or undefined if there are none. */
+/** Returns the links that are down on each live member, by member name, or undefined if there are none. */
 export function collectDownLinks({ byName }: KnownMembers): ReadonlyMap<string, DownLinks> | undefined {
   const found = new Map<string, DownLinks>()
   for (const [name, member] of byName)
@@ -164,8 +167,8 @@ export function withMembership(
 }
 
 /**
- * Returns the nodes that have a speaker Pod, as dead members. One that gossip never listed may be in a separate ring,
- * and its announcements are not address conflicts.
+ * Returns the nodes that have a speaker Pod, as dead members. A speaker that gossip never listed may be in a separate
+ * gossip ring, and its announcements are not address conflicts.
  */
 function membersFromPods(
   nodes: ReadonlyMap<string, NodeFacts>,

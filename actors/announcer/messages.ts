@@ -26,14 +26,17 @@ export type AnnouncerCommand =
   | Layer2Report
   | Layer2Event
   | WitnessReport
-  /** The thread has started or restarted, and needs its full state. */
+  /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
-  /** The actor has started or restarted, and needs its full state. */
+  /** The `peers` or `reports` actor has started or restarted, and needs its full state. */
   | { readonly kind: "peers-started" }
   | { readonly kind: "reports-started" }
   /** The last valid configuration before the announcer crashed. It stays active if the current one is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: Snapshot }
-  /** The last table before the announcer crashed. A thread that starts before the first decisions gets this table. */
+  /**
+   * Restores the layer 2 address table from before the announcer crashed. A layer 2 thread that starts before the first
+   * decisions gets this table.
+   */
   | { readonly kind: "restore"; readonly saved: SavedState<Layer2TableHeader, Ip, Layer2Address> | undefined }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly drained: boolean }
@@ -50,23 +53,23 @@ export type AnnouncerCommand =
     }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics>; readonly bgp: PeersStatus }
 
-/** Selects the Services of a status. The default is the first page of all Services. */
+/** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface StatusQuery {
   /**
    * Selects one Service, with reasons for every node. Without it, the reasons in a large cluster cover only the best-ranked
    * nodes.
    */
   readonly service?: ServiceKey
-  /** `announced` selects the Services that this node announces. */
+  /** The Services to list. `announced` selects those that this node announces. */
   readonly services?: "none" | "announced" | "all"
-  /** The `continue` of the previous page. */
+  /** The `continue` token from the previous page. */
   readonly continue?: string
 }
 
 /** The status of a speaker, for `troupe status`. Plain data without secrets. */
 export interface SpeakerStatus extends PeersStatus {
   readonly node: string
-  /** True after the initial list from the API server. */
+  /** True once the initial list from the API server is complete. */
   readonly synced: boolean
   /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
   readonly ineligibleReason?: IneligibleReason
@@ -74,37 +77,40 @@ export interface SpeakerStatus extends PeersStatus {
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
   readonly gossip: "off" | "unknown" | GossipStatus
-  /** Describes what blocks this node from joining all speakers. Absent once it has joined. */
+  /** The reason why this node has not joined all other speakers in gossip. Absent once it has. */
   readonly missingToJoin?: string
   /** The names of this node's interfaces. */
   readonly interfaces: readonly string[]
   /** The state of fast fail-over. Absent if it is not configured. */
   readonly liveness?: LivenessStatus
-  /** Absent if no L2Advertisement sets an election policy. */
+  /** The state of the election policies. Absent if no L2Advertisement sets one. */
   readonly policies?: ElectionPoliciesStatus
-  /** Absent if no witness is configured. */
+  /** The state of split-brain detection through an external store (the witness). Absent if none is configured. */
   readonly witness?: WitnessStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
   readonly counts: Readonly<Record<"services" | AnnouncementProtocol, number>>
   /** One page of the Services that the query selects, in key order. */
   readonly services: readonly ServiceStatus[]
-  /** Requests the next page. Absent on the last page. */
+  /** The token with which to request the next page. Absent on the last page. */
   readonly continue?: string
 }
 
 /** The state of the election policies. */
 export interface ElectionPoliciesStatus {
   readonly state: "on" | "off"
-  /** The reason why policies are off. */
+  /** The reason why the election policies are off. */
   readonly reason?: string
-  /** The number of this node's `sticky` claims, including those that do not fit into the node metadata. */
+  /**
+   * The number of addresses that this node claims under the policy `sticky`, including claims that do not fit into its
+   * gossip metadata.
+   */
   readonly claims: number
 }
 
-/** The last report of the witness, and its effect on this node. */
+/** The last report of the witness (the external store that detects split brains), and its effect on this node. */
 export interface WitnessStatus extends Omit<WitnessReport, "kind"> {
   readonly onSplit: SplitBrainAction
-  /** The addresses that this node yields to a newer claim. */
+  /** The addresses that this node does not announce, because the witness has a newer claim from another node. */
   readonly yielded: readonly string[]
 }
 
@@ -117,7 +123,7 @@ export interface LivenessStatus {
 
 interface ConfigurationStatus {
   readonly loaded: boolean
-  /** True if the newest resources were rejected. */
+  /** True if the newest custom resources were rejected. */
   readonly stale: boolean
   readonly errors: readonly string[]
 }
@@ -137,7 +143,7 @@ export interface ServiceStatus {
   readonly key: ServiceKey
   readonly ips: readonly string[]
   readonly pool?: string
-  /** The reasons that apply to both protocols, as text. */
+  /** The reasons for the decision that apply to both layer 2 and BGP, as text. */
   readonly reasons: readonly string[]
   readonly bgp: ProtocolStatus
   readonly layer2: ProtocolStatus & {

@@ -4,13 +4,16 @@ import type { Ip } from "../../protocols/ip.ts"
 
 /** The announcer's work queues. Changed in place. */
 export interface PendingDecisions {
-  /** Services to decide again. */
+  /** The Services whose announcement must be decided again. */
   readonly due: Set<ServiceKey>
   /** True while an `evaluate-due` message is in the mailbox. */
   isEvaluating: boolean
   /** Addresses whose Services changed, so that their `SharedAddress` may be out of date. */
   readonly sharing: Set<Ip>
-  /** The keys to compute again for the layer 2 thread, for `../peers` and for `../reports`. */
+  /**
+   * The addresses whose entry in the layer 2 table must be computed again. The next two sets do the same for the
+   * prefixes of the `peers` actor and the Services of the `reports` actor.
+   */
   readonly addresses: Set<Ip>
   readonly prefixes: Set<string>
   readonly reports: Set<ServiceKey>
@@ -19,11 +22,11 @@ export interface PendingDecisions {
    * previous announcer had published.
    */
   readonly undecided: Set<ServiceKey>
-  /** True if an input of the desired states changed since the last flush. */
+  /** True if an input of the published state has changed since the last `flushPublications`. */
   isDirty: boolean
   /** True while a `flushPublications` message is in the mailbox. */
   isFlushScheduled: boolean
-  /** The deadline for the next update to `../reports`. Undefined if none is due. */
+  /** The deadline for the next update to the `reports` actor. Undefined if none is due. */
   reportDeadlineMs: number | undefined
   /** Queue and processing times of decisions. */
   readonly deciding: WorkMeter

@@ -17,7 +17,7 @@ import { computeStickyClaims, buildOwnNodeMeta } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildWitnessCommand } from "./witness.ts"
 
-/** Schedules a flush behind the queued messages, if anything has changed. */
+/** Schedules `flushPublications` behind the queued messages, if anything has changed. */
 export function scheduleFlush({ pending }: AnnouncerState, context: Context<AnnouncerMessage>): void {
   if (pending.isFlushScheduled || !pending.isDirty || pending.undecided.size > 0) return
   pending.isFlushScheduled = true
@@ -37,7 +37,7 @@ export function flushPublications(state: AnnouncerState, context: Context<Announ
   scheduleReports(pending, context)
 }
 
-/** Schedules an update to `../reports`. A burst of changes delays it, up to a deadline. */
+/** Schedules an update to the `reports` actor. A burst of changes delays it, up to a deadline. */
 export function scheduleReports(pending: PendingDecisions, { timers, environment }: Context<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
@@ -115,10 +115,10 @@ function routesFor(prefix: string, { byPrefix, records }: AnnouncerFacts): Prefi
   return distinct.size === 0 ? undefined : [...distinct.values()]
 }
 
-/** The desired states that the announcer owns. */
+/** The names of the desired states that the announcer publishes: for the layer 2 thread, `peers` and `reports`. */
 export const publishTopics = ["table", "routes", "services"] as const
 
-/** Sends the full state or the version of a topic to its recipients. */
+/** Sends one of the announcer's desired states to its recipients again: in full, or only its version. */
 export function resendDesiredState(
   state: AnnouncerState,
   topic: string,
@@ -168,7 +168,7 @@ export function publishToWitness(state: AnnouncerState, context: Context<Announc
   context.send(config.witness.ref, command)
 }
 
-/** Publishes the changed Services to `../reports`, once all Services have been decided. */
+/** Publishes the changed Services to the `reports` actor, once all Services have been decided. */
 export function reportServices(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
@@ -178,7 +178,7 @@ export function reportServices(state: AnnouncerState, context: Context<Announcer
   if (update !== undefined) context.send(config.reports, { kind: "services", update })
 }
 
-/** Sends the network state to `../reports` if it changed. */
+/** Sends the state of gossip and layer 2 to the `reports` actor if it changed. */
 export function publishNetworkState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const next = collectNetworkState(state.members, state.layer2, state.witness, state.view)
   if (isDeepStrictEqual(next, state.neighbours)) return

@@ -9,7 +9,10 @@ import type { Layer2TableState } from "./layer2-table.ts"
 import type { KnownMembers } from "./members.ts"
 import type { WitnessSyncState } from "./witness.ts"
 
-/** Yields the entry of each of `keys` for `../reports`. It is undefined for a Service that is gone or not decided yet. */
+/**
+ * Yields each Service of `keys` as the `reports` actor needs it. The value is undefined if the Service is gone or not
+ * decided yet.
+ */
 export function* listReportedServices(
   keys: readonly ServiceKey[],
   { records, endpoints }: AnnouncerFacts,
@@ -32,7 +35,7 @@ export function* listReportedServices(
   }
 }
 
-/** Collects the state of the network for `../reports`. */
+/** Collects the state of gossip, layer 2 and the witness for the `reports` actor. */
 export function collectNetworkState(
   { byName }: KnownMembers,
   { report }: Layer2TableState,

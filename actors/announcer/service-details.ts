@@ -19,7 +19,7 @@ export interface ProbedService {
   readonly addresses: readonly string[]
   readonly ports: ServiceFacts["ports"]
   readonly endpoints: readonly Endpoint[]
-  /** The node that should answer ARP and NDP for it. Absent: none. */
+  /** The node that should answer ARP and NDP for the Service. Absent if there is none. */
   readonly leader?: string
 }
 
@@ -34,7 +34,7 @@ export function collectServiceDetails(
   return omitUndefined({ kind: "get-service-details", known, members, nodes })
 }
 
-/** `decided` is absent until the first decision. */
+/** Builds the details of a Service that a probe needs. `decided` is undefined before the first decision. */
 function toProbedService(
   { ingress, ports }: ServiceFacts,
   endpoints: readonly Endpoint[],

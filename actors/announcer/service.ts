@@ -12,7 +12,7 @@ import { type FailoverRank, computeFailoverRank } from "../../decisions/announce
 import { type Announcement, applyDecision, type AnnouncementStep } from "../../decisions/announcement/transition.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
-/** Requests a decision. Each request has all its inputs. */
+/** A request to a Service's actor to decide whether this node announces the Service. It contains all inputs. */
 export interface DecisionRequest {
   readonly kind: "evaluate"
   readonly on: DecisionInput
@@ -20,7 +20,7 @@ export interface DecisionRequest {
   readonly announcement: Announcement | undefined
 }
 
-/** The inputs of a decision. */
+/** The inputs of an announcement decision for one Service. */
 export type DecisionInput = ElectionInput
 
 /** A Service actor's reply to a request for a decision. */
@@ -34,19 +34,22 @@ export interface DecisionResult {
 
 /** The part of a decision that the announcer keeps. Reasons are recomputed on request. */
 export interface AnnouncementOutcome {
-  /** Empty if the Service has no valid address in a pool. */
+  /** The Service's addresses. Empty if it has no valid address in a pool. */
   readonly ips: readonly Ip[]
-  /** Those of `ips` that layer 2 applies to. They differ only for a Service with two pools. */
+  /** The Service's addresses that use layer 2. They differ from `ips` only for a Service with two pools. */
   readonly layer2Ips: readonly Ip[]
-  /** Keeps its identity while it is unchanged. */
+  /** This node's announcement of the Service, if any. The object keeps its identity while it is unchanged. */
   readonly announcement: Announcement | undefined
-  /** Undefined if this node is not a candidate, or fast fail-over is off. */
+  /**
+   * This node's rank among the nodes that can take the Service over. Undefined if it is not a candidate, or fast
+   * fail-over is off.
+   */
   readonly failoverRank: FailoverRank | undefined
-  /** The node that answers ARP and NDP. */
+  /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined
-  /** Another node leads, and this node can keep answering until that node takes over. */
+  /** True if another node is the leader, and this node can keep answering until that node takes over. */
   readonly canHandOver: boolean
-  /** This node withholds the Service in layer 2 because its speaker is stopping. */
+  /** True if this node does not announce the Service in layer 2 because its speaker is stopping. */
   readonly isStopping: boolean
   /** True if the decision was made before gossip had listed the live speakers. */
   readonly isProvisional: boolean

@@ -2,13 +2,16 @@ import type { EndpointFacts } from "../../config/facts.ts"
 import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /*
- * kube-proxy learns of an endpoint at the same time as the speakers, and needs up to a second to install its rules, or more on a
- * busy node. With `externalTrafficPolicy: Local`, the node drops requests until then. Elections therefore ignore the first
- * endpoint on a node for this time, if other nodes can serve the Service. All speakers apply the same delay, so they agree on the
- * leader.
+ * The time for which elections ignore the first endpoint on a node, if other nodes can serve the Service. kube-proxy
+ * learns of an endpoint at the same time as the speakers, and needs up to a second to install its rules, or more on a
+ * busy node. With `externalTrafficPolicy: Local`, the node drops requests until then. All speakers apply the same
+ * delay, so they agree on the leader.
  */
 const delayMs = 3_000
-/** The delay if the other nodes have only terminating endpoints, which may stop serving soon. */
+/**
+ * The time for which elections ignore a new endpoint if the other nodes have only terminating ones, which may stop
+ * serving soon.
+ */
 const shortDelayMs = 1_000
 
 /** The endpoints of a Service, some of which are too new to be used in elections. */

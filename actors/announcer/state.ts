@@ -33,11 +33,11 @@ export interface AnnouncerState {
   view: ClusterView | undefined
   spreading: SpreadPolicyState
   readonly pending: PendingDecisions
-  /** The desired state of `../peers`. */
+  /** The BGP routes by prefix, as published to the `peers` actor. */
   readonly routes: DesiredState<BgpSettings, string, PrefixRoutes>
-  /** The desired state of `../reports`. */
+  /** The Services and their announcements, as published to the `reports` actor. */
   readonly services: DesiredState<ServicesUpdateHeader, ServiceKey, ReportedService>
-  /** The network state last sent to `../reports`. */
+  /** The state of gossip and layer 2 that was last sent to the `reports` actor. */
   neighbours: Layer2NetworkState | undefined
 }
 

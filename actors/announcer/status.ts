@@ -51,7 +51,7 @@ export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, quer
   })
 }
 
-/** A page ends when the JSON of its Services is this long. */
+/** The size of a status page. A page ends when the JSON of its Services is this long. */
 const pageBytes = 48_000
 const maxListedMembers = 64
 

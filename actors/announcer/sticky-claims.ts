@@ -10,11 +10,11 @@ import type { KnownMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /**
- * The state of the policy `sticky`, and the node metadata last sent to gossip. A node claims the addresses that it
- * answers for, and elections rank the newest claim first.
+ * The state of the election policy `sticky`, and the node metadata last sent to gossip. A node claims the addresses
+ * that it answers for, and elections rank the newest claim first.
  */
 export interface StickyClaims {
-  /** Undefined before the first table is published. */
+  /** This node's claims and their timing. Undefined before the first layer 2 table is published. */
   readonly claiming: StickyClaimState | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
@@ -30,17 +30,17 @@ export interface StickyAddress {
 }
 
 export interface StickyClaimState {
-  /** Sorted by importance, because the node metadata drops claims that do not fit. */
+  /** This node's claims, most important first, because the gossip metadata drops claims that do not fit. */
   readonly claims: readonly NodeMetaClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
-  /** The time at which the next claim is due, or infinity. */
+  /** The time at which this node's next claim is due, or infinity. */
   readonly dueMs: number
 }
 
 /**
- * The delay before a new claim. In a gossip partition, one of two leaders on a segment yields within 1.5 seconds. An
- * earlier claim would outlast the partition.
+ * The delay before this node claims an address. In a gossip partition, one of two leaders on a segment yields within
+ * 1.5 seconds. An earlier claim would outlast the partition.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
@@ -84,10 +84,10 @@ export function advanceStickyClaims(
   return { claims: inOrder.map(([address, { epoch }]) => ({ address, epoch })), sinceMs, dueMs }
 }
 
-/** Take-overs within this time are claimed in one update. */
+/** The delay between a take-over and its `sticky` claim, so that several take-overs are claimed in one update. */
 export const takeoverClaimDelayMs = 10
 
-/** The inputs of this node's claims. */
+/** The facts from which this node's `sticky` claims are computed. */
 export interface StickyClaimInput {
   readonly nodeName: string
   readonly records: ServiceRecords

@@ -16,20 +16,20 @@ import type { DecisionResult } from "./service.ts"
 export interface AnnouncerConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "recordEvent" | "reportConfiguration">
-  /** Absent if gossip is off. Every node of the cluster is then a candidate. */
+  /** The gossip actor. Absent if gossip is off; every node of the cluster is then a candidate. */
   readonly gossip?: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
   readonly peers: ActorRef<PeersCommand>
   readonly reports: ActorRef<ReportsCommand>
-  /** Absent if the history is off. */
+  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
-  /** Keeps the accepted configuration and the layer 2 table across restarts of the announcer. */
+  /** The actor that keeps the accepted configuration and the layer 2 table across restarts of the announcer. */
   readonly stateHolder: ActorRef<{ readonly kind: "accepted"; readonly snapshot: Snapshot } | Layer2Table>
   /** The BGP backend. Absent for native BGP. */
   readonly mode?: "frr" | "frr-k8s"
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
-  /** Absent if no witness is configured. */
+  /** The connection to the witness, an external store that detects split brains. Absent if none is configured. */
   readonly witness?: WitnessConnection
   /** The settings of fast fail-over and conflict detection. Absent if both are off. */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
@@ -47,7 +47,7 @@ type InternalMessage =
   | { readonly kind: "flush" }
   | { readonly kind: "check-versions" }
   | { readonly kind: "settle" }
-  /** Logs what blocks the join, unless it equals `lastLogged`. */
+  /** Logs why this node has not joined gossip, unless the reason equals `lastLogged`. */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }
   | { readonly kind: "claims-due" }
   | { readonly kind: "witness-due" }

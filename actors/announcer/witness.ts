@@ -4,13 +4,16 @@ import type { Log } from "../../supervision/actor.ts"
 import { selectAddressesToYield, type SplitBrainAction, settleAfterMs } from "./yield-to-witness.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 
-/** The last exchange with the witness, and the addresses that this node yields as a result. */
+/**
+ * The last exchange with the witness (the external store that detects split brains), and the addresses that this node
+ * yields as a result.
+ */
 export interface WitnessSyncState {
   readonly report: WitnessReport | undefined
   readonly lastSent: WitnessCommand | undefined
   /** Addresses that this node leads but yields to a node with a newer claim. */
   readonly yielded: ReadonlySet<string>
-  /** Since when each conflicting node has been alive in gossip, by address and node. */
+  /** The time since which each conflicting node has been alive in gossip, by address and node. */
   readonly reachedSince: ReadonlyMap<string, number>
 }
 

@@ -24,7 +24,10 @@ interface YieldContext {
   readonly reachedMs: (conflict: WitnessConflict) => number | undefined
 }
 
-/** Longer than gossip needs to detect a partition. */
+/**
+ * The time for which a conflicting node must stay alive in gossip before the action `settle` yields an address to it.
+ * It is longer than gossip needs to detect a partition.
+ */
 export const settleAfterMs = 20_000
 
 /** Returns the addresses that this node leads but yields to a newer claim at the witness. */

@@ -34,36 +34,36 @@ interface Entry {
   readonly desired: DesiredBfdSession
   readonly slot: number
   readonly discriminator: number
-  /** The actor has started, and no exit has been reported. */
+  /** True if the session's actor has started and no exit has been reported. */
   readonly isAlive: boolean
-  /** The session is closing. Its actor is stopped afterwards. */
+  /** True while the session closes. Its actor is stopped afterwards. */
   readonly isClosing: boolean
   readonly report: BfdSessionReport
-  /** Counters of this session's previous actors. */
+  /** The counters of this session from before its actor last restarted. */
   readonly previousCounters: BfdCounters
 }
 
 export interface BfdState {
   readonly receiver: BfdReceiver
-  /** Undefined if the interfaces cannot be listed. */
+  /** The network interfaces of this host. Undefined if they cannot be listed. */
   readonly links: readonly NetworkInterface[] | undefined
   readonly stopWatching: Cancel | undefined
   readonly sessions: ReadonlyMap<string, Entry>
   readonly refused: number
   readonly subscribers: readonly ActorRef<BfdReport>[]
-  /** Counters have changed, and are reported at the next tick. */
+  /** True if counters have changed since the last report. They are reported at the next tick. */
   readonly isStale: boolean
-  /** A `publish` message is already in the mailbox. */
+  /** True while a `publish` message is in the mailbox. */
   readonly isPublishScheduled: boolean
   readonly droppedReported: number
-  /** Callers that wait for the shutdown. Once set, new sessions are ignored. */
+  /** The callers that wait for the shutdown to complete. Once this is set, new sessions are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
 }
 type Self = Context<BfdMessage>
 
 /** Interval for reporting counters and for retrying sockets that failed to open. */
 const tickMs = 1000
-/** Beyond this limit, a new subscriber replaces the oldest one. */
+/** The maximum number of subscribers. Beyond it, a new subscriber replaces the oldest one. */
 const maxSubscribers = 8
 
 /**
@@ -130,7 +130,10 @@ export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
   },
 }
 
-/** Sessions are bound to interfaces by name, but packets carry the index. */
+/**
+ * Lists the interfaces, and gives the receiver their names by index. Sessions name their interface, but packets carry
+ * its index. Returns undefined on failure.
+ */
 function readLinks(receiver: BfdReceiver, { environment, log }: Self): readonly NetworkInterface[] | undefined {
   const links = environment.packets.interfaces()
   if (links.ok) {
@@ -162,7 +165,10 @@ function setSessions(state: BfdState, desired: readonly DesiredBfdSession[], con
   return schedulePublish(withSyncedReceiver({ ...next, sessions, refused }), context)
 }
 
-/** Keeps the hop mode of a session that is Up, so that an address change does not restart it. */
+/**
+ * Selects single-hop or multihop for a session. One that is Up keeps its mode, so that an address change does not
+ * restart it.
+ */
 const hopsFor = (known: Entry | undefined, requested: DesiredBfdSession, { links }: BfdState): DesiredBfdSession =>
   known?.report.state === "up" ? { ...requested, multihop: known.desired.multihop } : selectHopMode(requested, links)
 

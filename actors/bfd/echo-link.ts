@@ -14,7 +14,7 @@ export interface EchoBinding {
 /** Sends Echo packets to one neighbor. It learns the neighbor's MAC address from Control packets instead of ARP. */
 export class EchoLink {
   readonly place: EchoBinding
-  /** The interface is gone, so this link cannot be used any more. */
+  /** True if the interface is gone, so that this link cannot be used any more. */
   lost = false
   readonly #ownMac: Uint8Array
   readonly #socket: PacketSocket

@@ -15,12 +15,15 @@ export interface BfdSessionId {
   readonly peer: string
   /** Source address. If absent, the kernel selects it. */
   readonly local?: string
-  /** Required for link-local peers. Leave it out for a multihop session. */
+  /** The interface that the session is bound to. Required for link-local peers. Leave it out for a multihop session. */
   readonly interface?: string
   /** The name of the VRF's device, to which the session's sockets are bound. Absent for the default VRF. */
   readonly vrf?: string
   readonly multihop: boolean
-  /** Use multihop only if the peer is not in a connected subnet. Reports give the result in `multihop`. */
+  /**
+   * If set, the session uses multihop only if the peer is not in a connected subnet. Reports give the result in
+   * `multihop`.
+   */
   readonly multihopOffLink?: true
 }
 
@@ -31,17 +34,17 @@ export interface DesiredBfdSession extends BfdSessionId {
 
 /** The spec of a BFDProfile, with FRR's defaults. Changes are negotiated without restarting the session. */
 export interface BfdProfile {
-  /** Milliseconds, 10 to 60000. Default 300. */
+  /** The minimum interval between received Control packets, from 10 to 60000 milliseconds. Default: 300. */
   readonly receiveInterval?: number
-  /** Milliseconds, 10 to 60000. Default 300. */
+  /** The minimum interval between sent Control packets, from 10 to 60000 milliseconds. Default: 300. */
   readonly transmitInterval?: number
-  /** 2 to 255. Default 3. */
+  /** The number of missed packets after which the peer declares the session down, from 2 to 255. Default: 3. */
   readonly detectMultiplier?: number
   readonly echoMode?: boolean
-  /** Milliseconds, 10 to 60000. Default 50. */
+  /** The minimum interval between Echo packets, from 10 to 60000 milliseconds. Default: 50. */
   readonly echoInterval?: number
   readonly passiveMode?: boolean
-  /** Multihop only, 1 to 254. Default 254. */
+  /** The lowest TTL that a multihop session accepts, from 1 to 254. Default: 254. */
   readonly minimumTtl?: number
 }
 
@@ -66,7 +69,7 @@ const canonical = (text: string): Ip | string => parseIp(text) ?? text
 export interface BfdReport {
   readonly kind: "bfd-report"
   readonly sessions: readonly BfdSessionReport[]
-  /** Dropped packets, by reason. */
+  /** The number of dropped packets, by reason. */
   readonly dropped: Readonly<Partial<Record<string, number>>>
   /** Number of desired sessions that exceed the thread's limit. */
   readonly refused: number
@@ -76,18 +79,18 @@ export interface BfdReport {
 export interface BfdSessionReport extends BfdSessionId {
   readonly key: string
   readonly state: State
-  /** Unix milliseconds of the last change of `state`. */
+  /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
   /** Human-readable reason for the state. */
   readonly diagnostic: string
-  /** The last transition out of Up. */
+  /** The time and reason of the last transition out of Up. */
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly localDiscriminator: number
-  /** Values from the peer's last packet. Absent if none arrived within the detection time. */
+  /** The values from the peer's last packet. Absent if none arrived within the detection time. */
   readonly remote?: BfdRemoteReport
   /** Negotiated transmit interval, without jitter. */
   readonly transmitIntervalMs: number
-  /** Negotiated detection time. Absent without `remote`. */
+  /** The negotiated detection time. Absent if no packet from the peer arrived within that time. */
   readonly detectionTimeMs?: number
   readonly echo: "off" | "waiting" | "active"
   readonly counters: BfdCounters
@@ -95,29 +98,29 @@ export interface BfdSessionReport extends BfdSessionId {
 
 export interface BfdRemoteReport {
   readonly discriminator: number
-  /** `admin-down` does not indicate a path failure (RFC 5882 §4.2). */
+  /** The peer's session state. `admin-down` does not indicate a path failure (RFC 5882 §4.2). */
   readonly state: State
   readonly diagnostic: string
   readonly detectMultiplier: number
-  /** The peer's intervals, in milliseconds. */
+  /** The peer's transmit interval. It and the following intervals are in milliseconds. */
   readonly transmitInterval: number
   readonly receiveInterval: number
   readonly echoInterval: number
 }
 
-/** Counters since the session was configured. They survive a restart of its actor. */
+/** The counters of a BFD session since it was configured. They survive a restart of its actor. */
 export interface BfdCounters {
   readonly controlPacketInput: number
   readonly controlPacketOutput: number
   readonly echoPacketInput: number
   readonly echoPacketOutput: number
   readonly sessionUpEvents: number
-  /** Transitions out of Up, for any reason. */
+  /** The number of transitions out of Up, for any reason. */
   readonly sessionDownEvents: number
   /**
-   * Transitions out of Up that indicate a path failure: detection timeout, Echo failure, or Down from the peer.
-   * AdminDown and actor restarts do not count. Subscribers compare this counter, so they cannot miss a failure between
-   * two reports.
+   * The number of transitions out of Up that indicate a path failure: detection timeout, Echo failure, or Down from the
+   * peer. AdminDown and actor restarts do not count. Subscribers compare this counter, so they cannot miss a failure
+   * between two reports.
    */
   readonly pathLosses: number
   /** The number of reports that changes of this session have caused. */

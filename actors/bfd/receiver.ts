@@ -34,7 +34,7 @@ export interface ReceiveSocketSpec {
   readonly family: Family
   readonly multihop: boolean
   readonly vrf?: string
-  /** The socket receives Echo packets instead of Control packets. */
+  /** True if the socket receives Echo packets instead of Control packets. */
   readonly isEcho?: true
 }
 type Owner = ActorRef<ReceivedControlPacket>

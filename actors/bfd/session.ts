@@ -29,7 +29,7 @@ export type BfdSessionEvent =
 export interface BfdSessionConfig {
   readonly key: string
   readonly parent: ActorRef<BfdSessionEvent>
-  /** Unique index below `maxBfdSessions`. It selects the source ports. */
+  /** The session's unique index, below `maxBfdSessions`. It selects the session's UDP source ports. */
   readonly slot: number
   readonly discriminator: number
 }
@@ -67,7 +67,7 @@ export interface BfdSessionActorState {
   /** The last send error. It is logged once, and cleared by the next successful send. */
   readonly sendError?: string
   readonly echoError?: string
-  /** A counter report is scheduled. */
+  /** True if a report of the counters is scheduled. */
   readonly isReportScheduled: boolean
 }
 type Self = Context<BfdSessionMessage>

@@ -11,7 +11,10 @@ export const maxBfdSessions = 512
 const firstSourcePort = 49_152
 const sourcePorts = 65_536 - firstSourcePort
 
-/** The source ports that belong to one slot, beginning at a random one. `random` is uniform in 0 … 2³²−1. */
+/**
+ * Lists the UDP source ports of the session with index `slot`, beginning at a random one. `random` is uniform in 0 …
+ * 2³²−1.
+ */
 export function listSourcePorts(slot: number, random: number): readonly number[] {
   const rounds = sourcePorts / maxBfdSessions
   return Array.from(

@@ -6,7 +6,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface, PacketSocket, CaptureFilter } from "../../supervision/environment.ts"
 import type { CaptureCommand, CapturedFrames, CapturedFrame } from "./messages.ts"
 
-/** The thread uses about 14 MB, so it stops when it is idle. */
+/** The idle time after which the capture thread stops. The thread uses about 14 MB. */
 const idleTimeoutMs = 30_000
 
 interface CaptureState {
@@ -58,7 +58,7 @@ interface FramesState {
 
 const maxCaptures = 4
 const maxInterfaces = 8
-/** Buffer limits between two polls. */
+/** The maximum number of frames that are buffered between two polls. */
 const maxFrames = 5_000
 const maxBytes = 2 * 1024 * 1024
 const pollTimeoutMs = 10_000
@@ -113,7 +113,7 @@ function startCapture(
   const { clock, packets } = environment
   const sockets: PacketSocket[] = []
   const problems: string[] = []
-  // The wall clock has only millisecond resolution.
+  // Frames are timed on the monotonic clock plus this offset, because the wall clock has only millisecond resolution.
   const wallMs = clock.wallMs() - clock.monotonicMs()
   const interfaces = packets.interfaces()
   const chosen = interfaces.ok ? interfacesFor(address, interfaces.value) : []

@@ -22,7 +22,7 @@ export interface CapturedFrames {
 }
 
 export interface CapturedFrame {
-  /** Unix milliseconds, with fractions. */
+  /** The time at which the frame was captured, in Unix milliseconds with fractions. */
   readonly atMs: number
   readonly interface: string
   /** The Ethernet frame, in Base64. */

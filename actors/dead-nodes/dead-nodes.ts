@@ -19,7 +19,7 @@ export interface DeadNodesConfig {
   /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */
   readonly fence: boolean
   readonly limits: DeadNodeLimits
-  /** Only the leader records Events. */
+  /** Returns true if this controller is the leader. Only the leader records Events. */
   readonly leading: () => boolean
 }
 
@@ -34,7 +34,10 @@ type Message =
 interface StoredReport {
   readonly report: ReceivedSilentNodeReport
   readonly atMs: number
-  /** Nodes whose silence was reported late and is not confirmed yet, with the arrival time of the first such report. */
+  /**
+   * The nodes whose silence this speaker reported late and has not confirmed yet, with the arrival time of the first
+   * such report.
+   */
   readonly late: ReadonlyMap<string, number>
 }
 
@@ -43,42 +46,47 @@ interface DeadNodesState {
   readonly nodes: Map<string, NodeFacts>
   /** The latest report of each speaker, by its node. A report from the initial list counts only after it is renewed. */
   readonly reports: Map<string, StoredReport>
-  /** The initial list of reports has arrived. */
+  /** True once the initial list of the speakers' reports has arrived. */
   listed: boolean
   /** Verdicts of the nodes that count as dead. */
   readonly dead: Map<string, DeadNodeVerdict>
   /** Verdicts of silent nodes that do not count as dead. */
   suspected: ReadonlyMap<string, DeadNodeVerdict>
-  /** By suspected node, the last logged rule that keeps it from counting as dead. */
+  /** The last logged rule that keeps each suspected node from counting as dead. */
   readonly loggedRules: Map<string, string>
   /** Dead nodes whose NodeDead Event was recorded. */
   readonly nodesWithEvent: Set<string>
   /** Nodes whose Pods this controller has marked not ready. */
   readonly fenced: Set<string>
   /**
-   * By suspected node: the time of the last read of its kubelet's Lease, the first renewTime seen, and whether it
-   * changed.
+   * The state of each suspected node's kubelet Lease: when it was last read, the first renewTime seen, and whether that
+   * has changed.
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly renewed: boolean }>
   /** When a speaker last reported a recovery. A partition may have healed then, so older probe results are discarded. */
   lastRecoveryMs: number
-  /** By suspected node, the time and result of this controller's last probe. */
+  /** The time and result of this controller's last probe of each suspected node. */
   readonly probes: Map<string, { readonly atMs: number; readonly answers: DeadNodeEvidence["answersController"] }>
   connectedSinceMs: number | undefined
   deaths: number
   returns: number
 }
 
-/** A first report is late if the node was already silent for longer than this. */
+/**
+ * The longest silence that a speaker's first report about a node may state. With a longer one, the report is late and
+ * needs a confirmation.
+ */
 const promptMs = 1_000
-/** A late report is confirmed by one that arrives this much later. That is longer than a round of probes takes. */
+/** The minimum time between a late report and the report that confirms it. It is longer than a round of probes. */
 const confirmAfterMs = 400
-/** A report expires after this time. Speakers repeat theirs at least every second or so. */
+/** The time after which a speaker's report expires. Speakers repeat theirs about every second, or more often. */
 const freshMs = 3_000
 const evaluateEveryMs = 500
 const readLeaseEveryMs = 2_000
 const probeEveryMs = 1_000
-/** Two probes are sent within this timeout, because a packet may be lost. */
+/**
+ * The timeout of the controller's own probe of a node. Two attempts are made within it, because a packet may be lost.
+ */
 const probeTimeoutMs = 100
 /** The ports of kubelet and speaker. A refused connection also proves that the node is alive. */
 const probePorts = [10_250, 17_472]

@@ -3,7 +3,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 /** Requests a `DeadNodesStatus`. */
 export interface DeadNodesCommand {
   readonly kind: "status"
-  /** Includes this node in the reply even if it is not suspected. */
+  /** A node to include in the reply even if it is not suspected. */
   readonly node?: string
   readonly replyTo: ActorRef<DeadNodesStatus>
 }
@@ -18,7 +18,7 @@ export interface DeadNodesStatus {
     /** Human-readable reasons for the verdict. */
     readonly reasons: readonly string[]
   }[]
-  /** Nodes declared dead since the controller started. `returns` counts those that recovered. */
+  /** The number of nodes declared dead since the controller started. `returns` counts those that recovered. */
   readonly deaths: number
   readonly returns: number
 }

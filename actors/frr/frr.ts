@@ -27,10 +27,10 @@ type Message =
 interface FrrState {
   readonly host: FrrHost
   readonly stop: () => void
-  /** Undefined before the first update. */
+  /** The desired BGP peers. Undefined before the first update. */
   readonly peers: readonly DesiredPeer[] | undefined
   readonly table: PeerTable
-  /** This actor has had at least one peer. */
+  /** True once this actor has had at least one peer. */
   readonly isConfigured: boolean
   /** The configuration last sent to FRR, including routers that are being removed. */
   readonly lastSent: FrrConfiguration
@@ -44,7 +44,9 @@ interface FrrState {
 }
 
 const reportEveryMs = 100
-/** How long an empty router stays configured. It exceeds the delay of frr-k8s plus an FRR reload. */
+/**
+ * How long an FRR `router bgp` without neighbors stays configured. It exceeds the delay of frr-k8s plus an FRR reload.
+ */
 const leaveWithinMs = 60_000
 const emptyConfiguration: FrrConfiguration = { routers: [], bfdProfiles: [] }
 const emptyStatus: FrrStatus = { sessions: new Map(), announced: new Set() }

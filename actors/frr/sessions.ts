@@ -4,7 +4,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DesiredPeer, SessionReport, TransportReport } from "../session/messages.ts"
 import { listSessionFamilies } from "../session/offer.ts"
 
-/** The history of a session. FRR reports only the current state. */
+/** The state changes of one BGP session. They are tracked here because FRR reports only the current state. */
 export interface FrrSessionHistory {
   readonly state: SessionReport["state"]
   readonly sinceMs: number

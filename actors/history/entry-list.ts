@@ -8,26 +8,26 @@ import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 export const charactersPerEntry = 400
 
 /**
- * A bounded list of entries and facts as JSON lines. When it is full, the oldest lines are dropped. Lines that describe
- * current state, such as an ongoing announcement, stay available as active entries.
+ * A bounded list of history entries and recorded facts, as JSON lines. When it is full, the oldest lines are dropped.
+ * Lines that describe current state, such as an ongoing announcement, stay available as active entries.
  */
 export class HistoryBuffer {
   readonly #maxEntries: number
-  /** Identifies this list in cursors, so that a position from before a restart is not reused. */
+  /** The ID of this buffer in query cursors, so that a position from before a restart is not reused. */
   readonly #instanceId: string
   #lines: string[] = []
   #atMs: number[] = []
   /** Number of lines dropped so far. */
   #dropped = 0
   #characters = 0
-  /** Number of lines that are facts. */
+  /** The number of lines that are recorded inputs of decisions (`RecordedFact`). */
   #facts = 0
   /** Number of entries added so far. */
   #written = 0
-  /** The active entry of each subject. */
+  /** The entry that describes the current state of each subject, such as an announcement. */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 
-  /** `lines` come from the files of a previous process. */
+  /** Creates a buffer. `lines` come from the files of a previous process. */
   constructor(maxEntries: number, instanceId: string, lines: readonly string[] = []) {
     this.#maxEntries = maxEntries
     this.#instanceId = instanceId
@@ -86,7 +86,7 @@ export class HistoryBuffer {
     })
   }
 
-  /** Returns the active entries without facts, oldest first. */
+  /** Returns the entries that describe current state, without recorded facts, oldest first. */
   activeLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
     return lines.filter((line) => !isFactLine(line))
@@ -122,13 +122,16 @@ export class HistoryBuffer {
     }
   }
 
-  /** Drops the active entries of matching subjects. */
+  /** Drops the active entries whose subject matches `which`. */
   #deactivate(which: RegExp): void {
     for (const subject of this.#active.keys()) if (which.test(subject)) this.#active.delete(subject)
   }
 }
 
-/** Returns undefined for an invalid line, such as the partial last line of a killed process. */
+/**
+ * Parses a line of a history file. Returns undefined if it is invalid, such as the partial last line of a killed
+ * process.
+ */
 function parseLine(line: string): HistoryEntry | RecordedFact | undefined {
   try {
     const value: unknown = JSON.parse(line)
@@ -138,7 +141,7 @@ function parseLine(line: string): HistoryEntry | RecordedFact | undefined {
   }
 }
 
-/** The substring test avoids parsing most lines. */
+/** Returns true if the entry in a JSON line mentions one of the names. The substring test avoids parsing most lines. */
 const lineMentionsAny = (line: string, subject: readonly string[]): boolean =>
   subject.some((name) => line.includes(name)) && mentionsAny(JSON.parse(line) as HistoryEntry, subject)
 
@@ -191,6 +194,9 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
 const isActive = (entry: HistoryEntry | RecordedFact): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
-/** Compares entries without their times. A restarted actor sends its state again. Each overwritten status is a new event. */
+/**
+ * Returns true if two entries differ only in time, as when a restarted actor sends its state again. An entry for an
+ * overwritten status is never a duplicate.
+ */
 const isDuplicate = (a: HistoryEntry | RecordedFact, b: HistoryEntry | RecordedFact): boolean =>
   !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

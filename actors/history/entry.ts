@@ -3,9 +3,9 @@ import type { AnnouncementProtocol } from "../../decisions/announcement/transiti
 
 /** One event in the history of a controller or speaker. */
 export type HistoryEntry = {
-  /** Unix milliseconds on the recording host's clock. */
+  /** The time of the event, in Unix milliseconds on the recording host's clock. */
   readonly atMs: number
-  /** The reason, as text. */
+  /** The reason for the event, as text. */
   readonly reasons?: string
 } & (
   | AddressEntry
@@ -26,7 +26,10 @@ type AddressEntry =
   | {
       readonly type: "address-assigned" | "address-kept" | "address-released"
       readonly service: ServiceKey
-      /** Set if another program had overwritten the status: its field manager, or empty if that is not known. */
+      /**
+       * The field manager of the program that had overwritten the Service's status, or empty if it is unknown. Absent
+       * if the status was not overwritten.
+       */
       readonly overwrittenBy?: string
       readonly ips: readonly string[]
     }
@@ -45,7 +48,7 @@ type AnnouncementEntry =
       readonly service: ServiceKey
       readonly ips: readonly string[]
       readonly protocol: AnnouncementProtocol
-      /** The new leader, if any. This node keeps answering until the new leader announces the address. */
+      /** The new leader of the address, if any. This node keeps answering until the new leader announces it. */
       readonly to?: string
     }
 

@@ -21,18 +21,23 @@ import type { AllocationHints } from "../../decisions/allocation/reservations.ts
 export interface RecordedFact {
   readonly atMs: number
   readonly type: "fact"
-  /** `speaker`, `node alpha`, `pool default`, `service default/web`, or `everything`. */
+  /**
+   * The object that the fact describes: `speaker`, `node alpha`, `pool default`, `service default/web`, or
+   * `everything`.
+   */
   readonly subject: string
   /** The recorded state of the subject. Absent if the subject was deleted. */
   readonly value?: unknown
 }
 
-/** Invalidates all earlier facts. Written when the history actor starts or rotates its file. */
+/**
+ * Creates a marker that invalidates all earlier facts. It is written when the history actor starts or rotates its file.
+ */
 const resetMarker = (atMs: number): RecordedFact => createDeletionFact(atMs, "everything")
 
 /**
- * Marks the point from which facts are complete. Earlier decisions cannot be replayed, because their facts were
- * dropped.
+ * Creates a marker for the point from which facts are complete. Earlier decisions cannot be replayed, because their
+ * facts were dropped.
  */
 export const createCompletenessMarker = (atMs: number): RecordedFact => ({
   atMs,
@@ -63,15 +68,21 @@ export interface RecordedServiceState {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
   readonly shared?: SharedAddress
-  /** The `sticky` claims and the `spread` order for the Service's first address. */
+  /**
+   * The epoch of each node's `sticky` claim to the Service's first address. `order` is that address's node order under
+   * the policy `spread`.
+   */
   readonly claims?: ReadonlyMap<string, number>
   readonly order?: readonly string[]
-  /** The controller's requests to the pools, with responses. Absent for a speaker, and beyond `maxExchanges`. */
+  /**
+   * The controller's requests to the pools, with responses. Absent for a speaker, and if there are more than
+   * `maxExchanges`.
+   */
   readonly exchanges?: readonly PoolRequestRecord[]
   readonly hints?: AllocationHints
 }
 
-/** Limits the size of a fact when a decision tries many full pools. */
+/** The maximum number of pool requests that are recorded for one decision, which may try many full pools. */
 const maxExchanges = 50
 
 /** Yields the inputs of an announcement decision that differ from the view `before`. */
@@ -138,17 +149,20 @@ function* changes<T>(
   for (const name of before?.keys() ?? []) if (!now.has(name)) yield createDeletionFact(atMs, `${kind} ${name}`)
 }
 
-/** Omits per-address data, which is recorded with each Service. */
+/** Returns the election facts without per-address data, which is recorded with each Service. */
 const withoutAddresses = (election: ElectionFacts): ElectionFacts =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: noSpread }
 
-/** Omits labels that only selectors read. The recorded pools already list the selected nodes. */
+/**
+ * Returns a node's facts without the labels that only selectors read. The recorded pools already list the selected
+ * nodes.
+ */
 const nodeFact = ({ labels, ...node }: NodeFacts): NodeFacts => ({
   ...node,
   labels: only(labels, (name) => name.startsWith("node.kubernetes.io/")),
 })
 
-/** Omits other programs' annotations, which may be long or contain secrets. */
+/** Returns a Service's facts without other programs' annotations, which may be long or contain secrets. */
 function serviceFact(whole: ServiceFacts): ServiceFacts {
   const { conditions: _, annotations, ...service } = whole
   const isOwn = (name: string) =>

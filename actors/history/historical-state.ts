@@ -3,16 +3,16 @@ import type { SourcedHistoryEntry } from "./merge.ts"
 
 /** The announcements and BGP sessions at one point in time. */
 export interface HistoricalState {
-  /** By address, in order of first appearance. */
+  /** The nodes that announce each address. Addresses are in order of first appearance. */
   readonly addresses: ReadonlyMap<string, AnnouncedAddress>
   readonly sessions: readonly { readonly node: string; readonly peer: string; readonly isUp: boolean }[]
 }
 
 export interface AnnouncedAddress {
   readonly services: readonly ServiceKey[]
-  /** The node that answers ARP or NDP, if any. */
+  /** The node that answers ARP or NDP for the address, if any. */
   readonly layer2?: string
-  /** Nodes that announce it by BGP. */
+  /** The nodes that announce the address by BGP. */
   readonly bgp: readonly string[]
 }
 

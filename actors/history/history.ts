@@ -17,7 +17,7 @@ import { buildLayer2Entry } from "./layer2.ts"
 
 export interface HistoryConfig {
   readonly maxEntries: number
-  /** If absent, the history is kept in memory only. */
+  /** The files in which the history is stored. If absent, it is kept in memory only. */
   readonly files?: HistoryFiles
 }
 
@@ -33,7 +33,10 @@ export interface HistoryFiles {
   readonly lost: number
 }
 
-/** Large enough for a starting speaker that announces thousands of Services at once. */
+/**
+ * The mailbox limits of the history actor. They allow for a starting speaker that announces thousands of Services at
+ * once.
+ */
 export const historyMailbox = { capacity: 20_000, overflow: "drop-oldest" } as const
 
 /** The address of the history actor in every daemon. */
@@ -72,12 +75,12 @@ interface EntriesState {
   readonly entries: HistoryBuffer
   readonly sessions: readonly SessionReport[]
   readonly paths: readonly BfdSessionReport[]
-  /** The last recorded view and pools. Later facts record only the differences. */
+  /** The last recorded cluster view. Later facts record only the differences from it, and from `pools`. */
   readonly view?: ClusterView
   readonly pools?: ReadonlyMap<string, Pool>
-  /** Length of the current file. */
+  /** The length of the current history file. */
   readonly fileCharacters: number
-  /** The file is rotated when it exceeds this length. */
+  /** The length beyond which the history file is rotated. */
   readonly rotateAtCharacters: number
   /** Long-polling queries that wait for a new entry. */
   readonly waiting: ReadonlyMap<number, ReadHistoryRequest>

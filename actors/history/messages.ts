@@ -42,7 +42,9 @@ export type HistoryCommand =
 /** An allocation decision that changed a Service. */
 export interface AddressesDecided {
   readonly kind: "addresses-decided"
-  /** The field manager that overwrote the status, as in the entry `address-assigned`. */
+  /**
+   * The field manager of the program that overwrote the Service's status, as in the history entry `address-assigned`.
+   */
   readonly overwrittenBy?: string
   readonly atMs: number
   readonly service: ServiceKey
@@ -89,9 +91,9 @@ export interface ReadHistoryRequest {
 
 /** The filter and position of a history query. */
 export interface HistoryQuery {
-  /** Selects entries that mention one of these addresses, Services, nodes or peers. Empty selects all. */
+  /** The addresses, Services, nodes or peers of which an entry must mention one. Empty selects all entries. */
   readonly subjects: readonly string[]
-  /** Includes the inputs of decisions, for `troupe history replay`. */
+  /** If true, the result includes the inputs of decisions, for `troupe history replay`. */
   readonly facts?: boolean
   /** Selects entries after this time, in Unix milliseconds. */
   readonly sinceMs?: number
@@ -105,7 +107,10 @@ export interface HistoryPage {
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string
-  /** Before this Unix time, only active entries remain. Absent if no entry was dropped. */
+  /**
+   * The Unix time in milliseconds before which entries were dropped, except those that describe current state. Absent
+   * if none was dropped.
+   */
   readonly completeSinceMs?: number
 }
 

@@ -26,17 +26,18 @@ import type { PoolRequestRecord } from "./messages.ts"
 
 /** The result of repeating a process's decisions with this version, from the recorded inputs. */
 export interface ReplayResult {
-  /** The speaker's node. Absent for a controller, or if there are no decisions. */
+  /** The node of the speaker whose decisions were replayed. Absent for a controller, or if there are no decisions. */
   readonly nodeName?: string
-  /** Number of decisions with the same result. */
+  /** The number of decisions whose replay gave the recorded result. */
   readonly same: number
   readonly differences: readonly ReplayDifference[]
-  /** Number of decisions whose inputs are missing. */
+  /** The number of decisions that could not be replayed because their inputs are missing. */
   readonly unknown: number
 }
 
 /**
- * A decision with a different result. `now` is a pool request if this version makes one that has no recorded response.
+ * A recorded decision whose replay gave a different result. `now` is a pool request if this version makes one that has
+ * no recorded response.
  */
 export interface ReplayDifference {
   readonly was: Decision
@@ -75,7 +76,10 @@ export function replayDecisions(recorded: readonly (HistoryEntry | RecordedFact)
   return omitUndefined({ nodeName: facts.nodeName, same, differences, unknown })
 }
 
-/** Ignores the reason text, whose wording may differ between versions. */
+/**
+ * Returns true if a replay gave the recorded result. Ignores the reason text, whose wording may differ between
+ * versions.
+ */
 const isSame = (was: Decision, now: ReplayDifference["now"]): boolean =>
   "type" in now &&
   isDeepStrictEqual({ ...was, reasons: "", overwrittenBy: "" }, { ...now, reasons: "", overwrittenBy: "" })
@@ -150,14 +154,14 @@ class FactStore {
     if (!subject.startsWith("service ")) this.#view = undefined
   }
 
-  /** Returns undefined if the Service's facts are missing. */
+  /** Returns the recorded facts of a Service, `gone` if it was deleted, or undefined if they are missing. */
   service(key: ServiceKey): RecordedServiceState | "gone" | undefined {
     const fact = this.#facts.get(`service ${key}`) as RecordedServiceState | "gone" | undefined
     // A deletion depends on no other fact, and can be the first line of a history.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }
 
-  /** Sorted by name, as in a compiled configuration. */
+  /** The recorded pools, sorted by name as in a compiled configuration. */
   get pools(): ReadonlyMap<string, Pool> {
     return new Map([...this.#all<Pool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }

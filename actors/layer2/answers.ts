@@ -2,7 +2,10 @@ import type { AnswerOverrides } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Address } from "./messages.ts"
 
-/** `elsewhere`: this node announces the address on other interfaces. Undefined: it does not announce the address. */
+/**
+ * Where this node announces an address, as seen from one interface: `here`, `elsewhere` (on other interfaces only), or
+ * undefined if nowhere.
+ */
 export type AddressAnswer = "here" | "elsewhere" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
@@ -15,7 +18,10 @@ export function decideAnswer(name: string, address: Layer2Address | undefined): 
   return includesInterface(address.interfaces, name) ? "here" : "elsewhere"
 }
 
-/** Applies the take-overs, yields and hand-overs of failure detection to the table's answer. */
+/**
+ * Returns how an interface answers for an address, after the take-overs, yields and hand-overs of failure detection are
+ * applied to the table.
+ */
 export function applyOverrides(
   answer: AddressAnswer,
   ip: Ip,
@@ -27,7 +33,7 @@ export function applyOverrides(
 
 const none: ReadonlySet<Ip> = new Set()
 
-/** Returns the addresses whose override differs. */
+/** Returns the addresses whose take-over, yield or hand-over differs between `before` and `after`. */
 export const diffOverrides = (before: AnswerOverrides, after: AnswerOverrides): readonly Ip[] =>
   (["taken", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),

@@ -1,14 +1,14 @@
 import type { Ip } from "../../protocols/ip.ts"
 
 /**
- * The announcement schedule of an interface. As in MetalLB, a new address is announced at 0, 1.1, 2.2, 3.3 and 4.4
- * seconds, in case frames are lost.
+ * The schedule of gratuitous ARP and NDP announcements on an interface. As in MetalLB, a new address gets a burst at 0,
+ * 1.1, 2.2, 3.3 and 4.4 seconds, in case frames are lost.
  */
 export type AnnouncementBursts = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
-  /** One announcement is due outside the schedule. */
+  /** True if one additional announcement is due outside the schedule. */
   readonly hasExtra?: true
 }
 
@@ -17,7 +17,10 @@ const intervalMs = 1100
 /** Number of addresses announced in one go. Waiting requests are answered between batches. */
 const batchSize = 64
 
-/** Starts the bursts of addresses that are only in `now`, and cancels those that are only in `before`. */
+/**
+ * Starts a burst of announcements for each address that is only in `now`, and cancels it for each that is only in
+ * `before`.
+ */
 export function updateBursts(
   bursts: AnnouncementBursts,
   before: ReadonlySet<Ip>,
@@ -30,7 +33,10 @@ export function updateBursts(
   return next
 }
 
-/** Restarts the bursts of addresses that are not new. These are one announcement shorter, and new addresses go first. */
+/**
+ * Starts a new burst of announcements for addresses that were announced before. Such a burst is one announcement
+ * shorter, and new addresses go first.
+ */
 export function restartBursts(bursts: AnnouncementBursts, ips: readonly Ip[], nowMs: number): AnnouncementBursts {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })

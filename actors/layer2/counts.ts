@@ -4,13 +4,13 @@ import type { Ip } from "../../protocols/ip.ts"
 import { addRequesters, type Requester, type RequestersByAddress, maxRequesters } from "./requesters.ts"
 import type { Layer2Report } from "./messages.ts"
 
-/** Frame counts by address, and dropped frames by reason. */
+/** The numbers of ARP and NDP frames by address, and of dropped frames by reason. */
 export interface FrameCounts {
   readonly requestsReceived: ReadonlyMap<Ip, number>
   readonly responsesSent: ReadonlyMap<Ip, number>
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
-  /** Probes of other speakers for `troupe diagnose`, by address and sender, newest last. */
+  /** The probes that other speakers sent for `troupe diagnose`, by address and sender, newest last. */
   readonly inquiries: ReadonlyMap<string, ProbeCounts>
   readonly requesters: RequestersByAddress
 }
@@ -39,8 +39,8 @@ export class FrameCounter {
   #isEmpty = true
 
   /**
-   * `onFirstCount` is called at the first count after each `take`. `isUrgent` is true if `troupe diagnose` is waiting for
-   * the count.
+   * Creates a counter that calls `onFirstCount` at the first count after each `take`. `isUrgent` is true if `troupe
+   * diagnose` is waiting for the count.
    */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
@@ -57,7 +57,7 @@ export class FrameCounter {
     countProbes(inquiries, request)
   }
 
-  /** Records a requester, once until the next `take`. */
+  /** Records a host that sent an ARP or NDP request for the address, once until the next `take`. */
   addRequester(address: Ip, senderIp: Ip, requester: () => Requester): void {
     // The unspecified address is used for duplicate address detection (RFC 4862 §5.4).
     if (senderIp === "::") return
@@ -94,11 +94,11 @@ const maxDeparted = 4096
 
 const counters: readonly FrameCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
 
-/** The counts of all interfaces since the thread started. */
+/** The frame counts of all interfaces since the layer 2 thread started. */
 export class FrameTotals {
   readonly #counts = { ...emptyCounts(), requesters: new Map<Ip, readonly Requester[]>() }
   readonly #changed = new Set<Ip>()
-  /** Counted addresses that are not in the table, oldest first. */
+  /** The addresses that have totals but are no longer in the address table, oldest first. */
   readonly #departed = new Set<Ip>()
   readonly #table: ReadonlyMap<Ip, unknown>
 
@@ -136,7 +136,10 @@ export class FrameTotals {
     }
   }
 
-  /** Returns all totals, or those that changed since the last call with "changes". A few totals are always returned in full. */
+  /**
+   * Returns all totals, or those that changed since the last call with "changes". If there are only few addresses, all
+   * totals are returned.
+   */
   report(scope: "all" | "changes"): Pick<Layer2Report, FrameCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
     const changed = scope === "changes" ? takeSetValues(this.#changed) : []

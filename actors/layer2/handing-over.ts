@@ -20,7 +20,7 @@ export const addHandOverWaiter = (
   waitingFor: new Set(interfaces),
 })
 
-/** Marks an interface as finished. This also applies to an interface that was removed or restarted. */
+/** Records that an interface has finished its hand-overs. One that was removed or restarted also counts as finished. */
 export const finishInterfaceHandOver = (
   handOver: PendingHandOver | undefined,
   name: string,

@@ -45,7 +45,7 @@ export interface AnnouncementSettings {
   readonly repeatMs?: number
 }
 
-/** The desired state of an interface, besides the table. */
+/** The desired state of an interface, besides the shared address table. */
 export interface InterfaceDesiredState {
   readonly kind: "desired"
   readonly link: NetworkInterface
@@ -53,9 +53,15 @@ export interface InterfaceDesiredState {
   readonly ndp: boolean
   /** The addresses whose table entry changed. An interface that has just started reads the whole table. */
   readonly changed: readonly Ip[]
-  /** Undefined disables the watch. `frozen` stops it, but keeps its overrides. */
+  /**
+   * The configuration of the interface's failure detection actor (the watch). Undefined disables it. `frozen` stops it,
+   * but keeps its take-overs and yields in effect.
+   */
   readonly watch: LivenessConfig | "frozen" | undefined
-  /** Addresses taken over before this actor was restarted. Ignored if the watch is already running. */
+  /**
+   * The addresses that this interface had taken over before its actor was restarted. Ignored if failure detection is
+   * already running.
+   */
   readonly taken: ReadonlySet<Ip> | undefined
 }
 export type InterfaceMessage =
@@ -76,11 +82,14 @@ export interface InterfaceState {
   readonly frameCounter: FrameCounter
   readonly activity: LinkActivity
   readonly desired: InterfaceDesiredState | undefined
-  /** The active answers from the table. */
+  /** How this interface currently answers for each address, according to the address table. */
   readonly answers: Map<Ip, AddressAnswer>
-  /** Changed answers. They take effect when the watch has seen the change. Undefined: the watch is up to date. */
+  /**
+   * The changed answers that take effect once the failure detection actor has seen the change. Undefined if that actor
+   * is up to date.
+   */
   readonly waiting: Map<Ip, AddressAnswer> | undefined
-  /** The addresses that the watch tracks. */
+  /** The addresses that the interface's failure detection actor tracks. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<LivenessMessage> | undefined
@@ -95,11 +104,13 @@ export interface InterfaceState {
 }
 type Self = Context<InterfaceMessage>
 
-/** Delay before new counts are sent to the parent. */
+/** The delay before new frame counts are sent to the parent. */
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
-/** A table change takes effect after this time even if the watch has not replied. */
+/**
+ * The time after which a change of the address table takes effect, even if the failure detection actor has not replied.
+ */
 const watchLateMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
@@ -107,7 +118,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
   kind: "interface",
   supervision: {
     strategy: "one_for_one",
-    // A watch that keeps crashing must not stop the interface from answering.
+    // A failure detection actor that keeps crashing must not stop the interface from answering.
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 20, maxMs: 5_000, jitter: 0.2 },
   },
@@ -161,7 +172,10 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
   },
 }
 
-/** Passes a table change to the watch first, so that an address that another node holds is never announced. */
+/**
+ * Applies a new desired state. A table change goes to the failure detection actor first, so that an address that
+ * another node holds is never announced.
+ */
 function desired(before: InterfaceState, message: InterfaceDesiredState, context: Self): InterfaceState {
   const { config, watched, answers } = before
   const { link, taken } = message
@@ -206,11 +220,11 @@ function desired(before: InterfaceState, message: InterfaceDesiredState, context
     : next
 }
 
-/** The settings by which `toRankedAddress` selects addresses, as a comparable value. */
+/** Returns the settings by which `toRankedAddress` selects addresses, as a comparable value. */
 const selectionOf = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
-/** Activates the waiting answers. */
+/** Puts the changed answers in `state.waiting` into effect. */
 function commit(state: InterfaceState, overrides: AnswerOverrides, context: Self): InterfaceState {
   context.timers.cancel("watch-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
@@ -229,7 +243,7 @@ function spawnWatch(
   })
 }
 
-/** Sends the `changed` addresses to the watch, or all addresses if `changed` is undefined. */
+/** Sends the `changed` addresses to the failure detection actor, or all addresses if `changed` is undefined. */
 function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, context: Self): void {
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
@@ -254,7 +268,10 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
   )
 }
 
-/** Returns the overrides that a new watch inherits, including announced addresses that this node no longer leads. */
+/**
+ * Returns the take-overs, yields and hand-overs that a new failure detection actor inherits. They include announced
+ * addresses that this node no longer leads.
+ */
 function inheritedOverrides(
   { overrides, announced }: InterfaceState,
   addresses: readonly RankedAddress[],
@@ -289,7 +306,10 @@ function reannounce(state: InterfaceState, ips: readonly Ip[], mode: "burst" | "
 const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
   responders[protocolOf(ip)]?.announce(ip) !== false
 
-/** Updates the sockets, and the multicast groups and announcements of the addresses that `changed` or whose override did. */
+/**
+ * Updates the sockets, multicast groups and announcements for the `changed` addresses, and for those whose override
+ * changed.
+ */
 function reconcile(
   state: InterfaceState,
   overrides: AnswerOverrides,

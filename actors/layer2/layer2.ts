@@ -32,15 +32,24 @@ import { sumLivenessCounts } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
-  /** Interfaces whose name matches this regular expression are ignored; see `compileInterfacePattern`. */
+  /** A regular expression for the names of interfaces to ignore; see `compileInterfacePattern`. */
   readonly excludeInterfaces?: string
-  /** Interfaces whose name matches this receive frames for all MACs: for cards or drivers that lose ARP broadcasts. */
+  /**
+   * A regular expression for the interfaces to put into promiscuous mode. It helps with cards or drivers that lose ARP
+   * broadcasts.
+   */
   readonly promiscuousInterfaces?: string
-  /** Interfaces whose name matches this receive all multicast groups: for cards that lose solicited-node groups. */
+  /**
+   * A regular expression for the interfaces that receive all multicast groups. It helps with cards that lose
+   * solicited-node groups.
+   */
   readonly allMulticastInterfaces?: string
-  /** Each address is announced again after this time. Absent: only when it is new on an interface. */
+  /**
+   * The interval at which each address is announced again. If absent, an address is announced only when it is new on an
+   * interface.
+   */
   readonly repeatSeconds?: number
-  /** Limit for ARP and NDP packets from each port. Absent: no limit. */
+  /** The limit for ARP and NDP packets that this node sends to each switch port. If absent, there is no limit. */
   readonly maxPacketsPerSecond?: number
 }
 
@@ -57,9 +66,14 @@ export type Layer2Message =
 
 type Self = Context<Layer2Message>
 
-/** MetalLB's scan interval. Scans catch missed link events and retry failed sockets. */
+/**
+ * The interval between scans of the interfaces, as in MetalLB. Scans catch missed link events and retry failed sockets.
+ */
 const scanEveryMs = 10_000
-/** With more than 40 interfaces the interval grows, so that the cost at rest does not. */
+/**
+ * The scan interval per interface. With more than 40 interfaces it exceeds `scanEveryMs`, so that the idle CPU cost
+ * stays constant.
+ */
 const scanMsPerInterface = 250
 /** Minimum time between two scans. It merges the link events of many Pods that start together. */
 const scanPauseMs = 50
@@ -147,7 +161,8 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         return state
       case "liveness-counted": {
         const watchReports = new Map(state.watchReports)
-        // A watch reports once more when it ends. If nothing is watched there any more, the report is out of date.
+        // A failure detection actor reports once more when it ends. If its interface has none any more, the report is
+        // out of date.
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
         state.totals.add({ ...noFrameCounts, dropped: message.dropped })
@@ -308,7 +323,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     if (mode === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }
   const same = isDeepStrictEqual(summarizeLinks(next), summarizeLinks(state))
-  // Elections depend on these facts, so they are reported at once.
+  // Elections depend on the state of the interfaces, so a change is reported at once.
   return same ? next : report(next, context)
 }
 

@@ -2,14 +2,14 @@ import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
 
 /** Byte range of the sender's IP address in an ARP request and in a Neighbor Solicitation. */
 const senderRange = { arp: [28, 32], ndp: [22, 38] } as const
-/** Under load, a sender is decoded only this often. */
+/** The minimum time between two decodings of a sender address. It limits the cost under load. */
 const sampleIntervalMs = 100
 
-/** Evidence that an interface still receives, for a node that has no other speaker to ask. Mutable. */
+/** Tracks whether an interface still receives packets. A node uses this evidence if it has no other speaker to ask. */
 export class LinkActivity {
   /** When the last ARP or NDP packet arrived. */
   receivedMs = -Infinity
-  /** The last two hosts that sent a request. One of them may be the node that has failed. */
+  /** The last two hosts that sent an ARP or NDP request. Two are kept, because one may be the node that has failed. */
   neighbours: readonly Ip[] = []
   #sampledMs = -Infinity
 

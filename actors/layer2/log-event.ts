@@ -1,7 +1,7 @@
 import type { LivenessEvent } from "../../cluster/liveness/state.ts"
 import type { Log } from "../../supervision/actor.ts"
 
-/** Logs a liveness event. `logFields` holds the log fields for the interface and its MAC. */
+/** Logs a take-over, yield, hand-over or conflict. `logFields` holds the log fields for the interface and its MAC. */
 export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Record<string, string>>, log: Log): void {
   switch (event.kind) {
     case "taken-over": {

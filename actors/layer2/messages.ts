@@ -12,7 +12,7 @@ import type { RecentRequester } from "./requesters.ts"
 export type Layer2Command =
   | Layer2Table
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2Report> }
-  /** Subscribes to liveness events. Replaces the previous subscriber. */
+  /** Subscribes to take-overs, yields, hand-overs and conflicts. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2Event> }
   /** Subscribes to the state of the monitored nodes. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<MonitoredNodesReport> }
@@ -27,15 +27,18 @@ export type Layer2Command =
       readonly replyTo: ActorRef<RequestCountsReply>
     }
 
-/** Updates the addresses that this node answers or stands by for. An address that becomes its own is announced. */
+/**
+ * An update of the address table: the addresses that this node answers for or is a standby for. The thread announces
+ * each address that this node newly leads.
+ */
 export interface Layer2Table {
   readonly kind: "table"
   readonly update: StateUpdate<Layer2TableHeader, Ip, Layer2Address>
-  /** For a restarted thread: the standby addresses that its predecessor had taken over. */
+  /** The addresses that the previous layer 2 thread had taken over as a standby. Only a restarted thread gets them. */
   readonly taken?: ReadonlySet<Ip>
 }
 
-/** The part of the table that applies to all addresses. */
+/** The settings in the address table that apply to all addresses. */
 export interface Layer2TableHeader {
   readonly livenessConfig?: LivenessConfig
 }
@@ -56,17 +59,24 @@ export interface HandOverReply {
 /** This node's role for one address. */
 export interface Layer2Address {
   /**
+   * This node's role in the election for the address:
    * - `own`: this node is the leader and answers.
    * - `standby`: it takes over when all nodes of `ahead` have failed.
    * - `handing-over`: it was the leader, is no standby, and answers until the new leader announces the address.
    */
   readonly role: "own" | "standby" | "handing-over"
   readonly interfaces: "all" | readonly string[]
-  /** Nodes that outrank this one in the election, best first, alive or not. */
+  /** The nodes that outrank this one in the election, best first, alive or not. */
   readonly ahead?: readonly string[]
-  /** Nodes that outrank this one unless a `sticky` claim or a drain, which travel by gossip, is counted. */
+  /**
+   * The nodes that would outrank this one without `sticky` claims and drains. Those travel by gossip, so other nodes
+   * may not know them yet.
+   */
   readonly aheadWithStaleGossip?: readonly string[]
-  /** For a standby: the interfaces of each node of `ahead` that does not announce on all of its interfaces. */
+  /**
+   * The interfaces on which each node of `ahead` announces the address. Lists only nodes that do not use all their
+   * interfaces, and only if this node is a standby.
+   */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
 
@@ -74,18 +84,24 @@ export interface Layer2Address {
 export interface LivenessConfig {
   /** This node's name. */
   readonly self: string
-  /** If false, gossip alone decides. Conflicts are still detected. */
+  /** Enables failure detection by heartbeats. If false, gossip alone decides, but conflicts are still detected. */
   readonly liveness: boolean
-  /** RFC 5227 §2.4: (c) defend for ever, or (b) give up at the second conflict. */
+  /**
+   * The reaction to an address conflict (RFC 5227 §2.4): `defend` the address indefinitely, or `cease` to use it at the
+   * second conflict.
+   */
   readonly conflictPolicy: "defend" | "cease"
   readonly members: readonly SegmentMember[]
   /** The interfaces on which this node monitors other speakers, even if it has no address there. */
   readonly watchesNodesOn?: "all" | readonly string[]
-  /** The source of the heartbeat keys. Absent without gossip; then only hand-overs are tracked. */
+  /** The gossip actor, which provides the heartbeat keys. Absent without gossip; then only hand-overs are tracked. */
   readonly gossip?: ActorRef<SubscribeKeys>
 }
 
-/** Interface state and totals since the thread started. Changed totals are sent at most once a second. */
+/**
+ * The layer 2 thread's report: the state of the interfaces, and frame totals since it started. Changed totals are sent
+ * at most once a second.
+ */
 export interface Layer2Report {
   readonly kind: "layer2-report"
   /** Names of all interfaces that are not excluded, whether they can answer or not. */
@@ -94,16 +110,19 @@ export interface Layer2Report {
   readonly masters?: ReadonlyMap<string, string>
   /** The MACs of the interfaces that can answer now. */
   readonly macs?: readonly string[]
-  /** The subnets of those interfaces. */
+  /** The subnets of the interfaces that can answer now. */
   readonly subnets?: NodeMetaSubnets
   /** The interfaces that are down, and the subnets that only they reach. Absent if all are up. */
   readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeMetaSubnets["list"] }
-  /** The three totals list only the addresses that changed since the last report. A total of 0 removes the address. */
+  /**
+   * True if the request, response and announcement totals list only the addresses that changed since the last report. A
+   * total of 0 removes the address.
+   */
   readonly isPartial?: true
   readonly requestsReceived: Readonly<Record<string, number>>
   readonly responsesSent: Readonly<Record<string, number>>
   readonly gratuitousSent: Readonly<Record<string, number>>
-  /** Dropped frames by reason. Absent if there are none. */
+  /** The number of dropped frames by reason. Absent if there are none. */
   readonly dropped?: Readonly<Record<string, number>>
   readonly liveness?: LivenessReport
 }
@@ -111,7 +130,7 @@ export interface Layer2Report {
 /** The state of failure detection on all interfaces. */
 export interface LivenessReport {
   readonly counts: LivenessCounts
-  /** By interface. Interfaces without other speakers are left out. */
+  /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
   readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
   /** Addresses that this node has taken over from a failed leader. */
   readonly taken: readonly string[]
@@ -134,10 +153,10 @@ export interface MonitoredNodesReport extends MonitoredNodes {
 /** A take-over, yield, hand-over or conflict on one interface. */
 export interface Layer2Event {
   readonly kind: "layer2-event"
-  /** Unix milliseconds. */
+  /** The time of the event, in Unix milliseconds. */
   readonly atMs: number
   readonly interface: string
-  /** The MAC of this node on that interface. */
+  /** The MAC of the interface on which the event occurred. */
   readonly mac: string
   readonly event: LivenessEvent
 }

@@ -6,7 +6,10 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
 import { getLinkSubnets } from "./subnets.ts"
 
-/** ARP requests and Neighbor Solicitations that this thread sends per second, on all interfaces together. */
+/**
+ * The maximum number of ARP requests and Neighbor Solicitations that this thread sends per second, on all interfaces
+ * together.
+ */
 const maxRequestsPerSecond = 3
 const checkIntervalMs = 1000
 /** Share of the packet limit that announcements and requests may use. The rest is reserved for replies to clients. */
@@ -21,13 +24,16 @@ export class SharedLayer2Resources {
   keys: HeartbeatKeys = []
   readonly #clock: Environment["clock"]
   readonly #maxPacketsPerSecond: number | undefined
-  /** By MAC, because VLAN interfaces share the MAC and the switch port of their parent. */
+  /** The packet rate of each switch port, by MAC. VLAN interfaces share the MAC and the switch port of their parent. */
   readonly #ports = new Map<string, RateWindow>()
   readonly #requests = new RateWindow()
   #subnets: readonly { readonly name: string; readonly prefix: Prefix }[] = []
   #nextCheckMs = 0
 
-  /** `maxPacketsPerSecond` limits ARP and NDP for each port. Undefined means no limit. */
+  /**
+   * Creates the shared resources. `maxPacketsPerSecond` limits ARP and NDP for each switch port; undefined means no
+   * limit.
+   */
   constructor(clock: Environment["clock"], maxPacketsPerSecond: number | undefined) {
     this.#clock = clock
     this.#maxPacketsPerSecond = maxPacketsPerSecond
@@ -65,7 +71,7 @@ export class SharedLayer2Resources {
     )
   }
 
-  /** Returns the time of the next free reachability check. Interfaces take turns. */
+  /** Reserves the next free time for a reachability check, and returns it. All interfaces share one schedule. */
   reserveCheckMs(): number {
     this.#nextCheckMs = Math.max(this.#clock.monotonicMs(), this.#nextCheckMs) + checkIntervalMs
     return this.#nextCheckMs

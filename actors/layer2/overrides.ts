@@ -1,7 +1,7 @@
 import type { AnswerOverrides, LivenessCounts } from "../../cluster/liveness/state.ts"
 import { failureCauses } from "../../protocols/heartbeat/message.ts"
 
-/** The overrides of an interface that follows the election. */
+/** The empty set of overrides: no address is taken over or yielded, so the interface follows the election. */
 export const noOverrides: AnswerOverrides = { taken: new Set(), yielded: new Set() }
 
 /** Returns the sum of two sets of counts. */

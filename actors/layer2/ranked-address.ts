@@ -4,7 +4,10 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
 import { includesInterface } from "./answers.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
 
-/** Converts a table entry for the watch of one interface. Returns undefined if the watch ignores the address. */
+/**
+ * Converts an entry of the address table for the failure detection of one interface. Returns undefined if that ignores
+ * the address.
+ */
 export function toRankedAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
   livenessConfig: LivenessConfig,

@@ -11,14 +11,17 @@ import type { InterfaceNodesReport } from "./watch.ts"
 /** Returns the formatted MAC of an interface. Cached, because each scan needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
-/** Returns the MACs of interfaces with a subnet first, then by age: the node meta has room for only 16. */
+/**
+ * Returns the MACs of the answering interfaces, those with a subnet first, then by interface index. The order matters
+ * because the gossip metadata holds only 16.
+ */
 export function listAnsweringMacs(answering: Layer2State["answering"]): readonly string[] {
   const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
   const addressed = links.filter((link) => getLinkSubnets(link).length > 0)
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
 }
 
-/** Returns the part of the report on which elections depend. */
+/** Returns the facts about interfaces on which elections depend, as part of a `Layer2Report`. */
 export const summarizeLinks = (
   state: Layer2State,
 ): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>
@@ -49,7 +52,7 @@ export function withMonitoredNodes(
   return next
 }
 
-/** Merges all interfaces. A node is silent only if it answers on none. */
+/** Merges the monitored nodes of all interfaces. A node is silent only if it answers on none. */
 export function mergeMonitoredNodes(interfaces: Layer2State["monitoredNodes"]): MonitoredNodesReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)

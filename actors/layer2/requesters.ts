@@ -14,10 +14,13 @@ export interface RecentRequester extends Omit<Requester, "atMs"> {
   readonly lastAgoMs: number
 }
 
-/** Requesters by service address, newest last. */
+/** The hosts that sent an ARP or NDP request, by Service address, newest last. */
 export type RequestersByAddress = ReadonlyMap<Ip, readonly Requester[]>
 
-/** Maximum number of requesters kept for each address. One of them is the speaker that checks reachability. */
+/**
+ * The maximum number of requesting hosts that are remembered for each address. One of them is the speaker that checks
+ * reachability.
+ */
 export const maxRequesters = 8
 
 /** Merges the newer requesters in `more` into `known`. */
@@ -28,7 +31,7 @@ export function addRequesters(known: Map<Ip, readonly Requester[]>, more: Reques
   }
 }
 
-/** Returns the recent requesters of `addresses`. */
+/** Returns the hosts that recently sent an ARP or NDP request for one of `addresses`. */
 export const listRequesters = (
   requesters: RequestersByAddress,
   addresses: readonly Ip[],

@@ -150,7 +150,10 @@ export class Responder {
     )
   }
 
-  /** Returns false if the packet limit does not allow the announcement now. */
+  /**
+   * Sends a gratuitous ARP or an unsolicited Neighbor Advertisement. Returns false if the packet limit does not allow
+   * it now.
+   */
   announce(ip: Ip): boolean {
     const frames = this.#protocol.announcement(this.mac, ip)
     if (!this.#setup.resources.trySend("announcement", this.#macText, frames.length)) return false

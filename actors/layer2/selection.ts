@@ -6,7 +6,7 @@ import type { Verdict } from "../../decisions/verdict.ts"
 
 /** The protocols that this node answers on one interface. */
 export interface InterfaceProtocols {
-  /** False: the configuration excludes the interface, and this node treats it as if it did not exist. */
+  /** False if the configuration excludes the interface. This node then treats it as if it did not exist. */
   readonly present: boolean
   readonly arp: boolean
   readonly ndp: boolean
@@ -14,9 +14,9 @@ export interface InterfaceProtocols {
 
 export type InterfaceSkipReason =
   | { readonly rule: "excluded"; readonly pattern: string }
-  /** Administratively down or without carrier. */
+  /** The interface is administratively down or has no carrier. */
   | { readonly rule: "down" }
-  /** A port of a bridge, bond, team or VRF: the master answers, with its own MAC. */
+  /** The interface is a port of a bridge, bond, team or VRF. Its master answers instead, with its own MAC. */
   | { readonly rule: "has-master" }
   | { readonly rule: "no-arp" }
   | { readonly rule: "no-broadcast" }
@@ -25,8 +25,8 @@ export type InterfaceSkipReason =
 const silent = { present: true, arp: false, ndp: false }
 
 /**
- * Applies MetalLB's rules for a host interface, in its order. An interface needs no IPv4 address to answer ARP (VLAN interfaces
- * without addresses work); for NDP it needs a usable IPv6 link-local address.
+ * Decides whether an interface answers ARP and NDP, by MetalLB's rules and in their order. An interface needs no IPv4
+ * address to answer ARP (VLAN interfaces without addresses work); for NDP it needs a usable IPv6 link-local address.
  */
 export function decideInterfaceUse(
   link: NetworkInterface,

@@ -33,11 +33,15 @@ export interface Layer2State {
   readonly settingsOf: (name: string) => AnnouncementSettings
   readonly stopWatching: Cancel | undefined
   readonly table: Replica<Layer2TableHeader, Ip, Layer2Address>
-  /** Addresses that the previous thread had taken over. Kept until the next change of the table. */
+  /**
+   * The addresses that the previous layer 2 thread had taken over. They are kept until the next change of the table.
+   */
   readonly takenBefore: ReadonlySet<Ip> | undefined
-  /** The interfaces that have a watch. */
+  /** The names of the interfaces that run a failure detection actor. */
   readonly watching: Set<string>
-  /** `macs`, and the MACs of all ports of bonds and bridges. The interface actors share this set. */
+  /**
+   * The MACs of the answering interfaces and of all ports of bonds and bridges. The interface actors share this set.
+   */
   readonly ownMacs: Set<string>
   readonly livenessConfig: LivenessConfig | undefined
   readonly leaving: boolean
@@ -51,14 +55,14 @@ export interface Layer2State {
   readonly scannedMs: number
   readonly totals: FrameTotals
   readonly livenessTotals: LivenessCounts
-  /** The last report of each interface's watch. */
+  /** The last report of each interface's failure detection actor. */
   readonly watchReports: ReadonlyMap<string, Pick<LivenessCountsReport, "overrides" | "reachability" | "heartbeats">>
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2Report>[]
   readonly eventSubscriber: ActorRef<Layer2Event> | undefined
-  /** By interface. */
+  /** The nodes that this node monitors by heartbeats, by interface name. */
   readonly monitoredNodes: ReadonlyMap<string, MonitoredNodes>
-  /** The subscriber for the monitored nodes. */
+  /** The actor that subscribes to the state of the monitored nodes. */
   readonly nodeWatch: ActorRef<MonitoredNodesReport> | undefined
   readonly handingOver: PendingHandOver | undefined
 }

@@ -10,19 +10,19 @@ import type { NetworkInterface, PacketFilter, PacketPort, PacketSocket } from ".
 
 export interface LivenessSocketHandlers {
   onClaim(claim: AddressClaim): void
-  /** The bytes are valid only during the call. */
+  /** Called for each heartbeat frame. The bytes are valid only during the call. */
   onHeartbeat(frame: Uint8Array): void
   /** Called after each batch of frames. */
   onBatchEnd(): void
   onDrop(reason: "malformed-claim" | "group-claim"): void
 }
 
-/** Decoder errors for valid frames that claim no address. */
+/** The decoder errors for valid frames that claim no address. */
 const harmless: ReadonlySet<string> = new Set(["ether-type", "operation", "not-gratuitous", "probe"])
 
 /** The sockets of one interface for heartbeats and for the ARP and NDP claims of other hosts. */
 export class LivenessSockets {
-  /** May be replaced as long as index and MAC stay the same. */
+  /** The interface of these sockets. It may be replaced as long as its index and MAC stay the same. */
   link: NetworkInterface
   /** False if a socket could not be opened. The error has been logged. */
   isOpen = true
@@ -56,7 +56,7 @@ export class LivenessSockets {
     this.#sockets.get("neighbour-advertisement")?.joinGroup(toMulticastMac(allNodesMulticast))
   }
 
-  /** A frame that cannot be sent counts as lost. */
+  /** Sends a heartbeat frame. A frame that cannot be sent counts as lost. */
   sendHeartbeat(frame: Uint8Array): void {
     this.#sockets.get("heartbeat")?.send(frame)
   }
@@ -76,7 +76,10 @@ export class LivenessSockets {
     this.#sockets.clear()
   }
 
-  /** For IPv4, prefers an address in the target's subnet. For IPv6, returns the link-local address. */
+  /**
+   * Selects the source address of a request. For IPv4, it prefers one in the target's subnet. For IPv6, it is the
+   * link-local address.
+   */
   #sourceFor(target: Ip): Ip | undefined {
     const candidates = this.link.addresses.flatMap(({ address, prefixLength, tentative }) => {
       const ip = parseIp(address)

@@ -32,25 +32,28 @@ export interface LivenessActorConfig {
   readonly isOwnMac: (mac: string) => boolean
 }
 
-/** Messages to the root actor of the layer 2 thread. */
+/** Messages from a failure detection actor to the root actor of the layer 2 thread. */
 export type LivenessActorReport = Layer2Event | LivenessCountsReport | InterfaceNodesReport
 
-/** Messages to the interface actor. */
+/** Messages from a failure detection actor to its interface actor. */
 export type LivenessOutput =
-  /** Sent in reply to the `desired` message of that generation, and after each change. */
+  /**
+   * The current take-overs, yields and hand-overs. Sent after each change, and in reply to each `desired` message with
+   * its `generation`.
+   */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: AnswerOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
-/** The counters and the state of one watch. */
+/** The counters and the state of failure detection on one interface. */
 export interface LivenessCountsReport {
   readonly kind: "liveness-counted"
   readonly name: string
-  /** Since the previous message. */
+  /** The counts since the previous report. */
   readonly counts: LivenessCounts
   readonly overrides: AnswerOverrides
   readonly reachability: ReachabilityResult
   readonly heartbeats: HeartbeatStatus
-  /** Invalid frames since the previous message, by reason. */
+  /** The number of invalid frames since the previous report, by reason. */
   readonly dropped: ReadonlyMap<string, number>
 }
 
@@ -61,7 +64,7 @@ export interface InterfaceNodesReport {
   readonly nodes: MonitoredNodes
 }
 
-/** The desired state of a watch. `generation` is repeated in the reply. */
+/** The desired state of a failure detection actor. Its reply repeats `generation`. */
 export interface LivenessDesiredState {
   readonly kind: "desired"
   readonly generation: number
@@ -69,7 +72,7 @@ export interface LivenessDesiredState {
   readonly arp: boolean
   readonly ndp: boolean
   readonly desired: SegmentConfig
-  /** If present, `desired.addresses` holds only the addresses that have changed. */
+  /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
   /** The addresses that the interface answered for before this actor started. */
   readonly adopt: AnswerOverrides
@@ -85,7 +88,7 @@ export type LivenessMessage =
 export const portProbeTimeoutMs = 900
 const countDelayMs = 200
 const countIntervalMs = 10_000
-/** Events are logged in batches, so that a thousand log lines do not delay the announcements. */
+/** The number of events that are logged at a time, so that a thousand log lines do not delay the announcements. */
 const eventBatchSize = 64
 
 /** Connects a `SegmentLiveness` to the sockets and the clock of one interface. Frames and timers bypass the mailbox. */
@@ -96,7 +99,7 @@ class Watch implements SegmentEnvironment {
   #current: LivenessDesiredState | undefined
   #sockets: LivenessSockets | undefined
   #timer: { readonly dueMs: number; readonly cancel: Cancel } | undefined
-  /** Open port probes. Node's event loop has to run while there are any. */
+  /** The number of open TCP probes of gossip ports. Node's event loop has to run while there are any. */
   #connections = 0
   readonly #events: LivenessEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
@@ -129,7 +132,10 @@ class Watch implements SegmentEnvironment {
     this.#schedule()
   }
 
-  /** Sends the pending output in order of urgency: overrides, announcements, then log lines and Events. */
+  /**
+   * Sends the pending output in order of urgency: changed take-overs and yields, announcements, then log lines and
+   * Events.
+   */
   flush(): void {
     this.#isFlushQueued = false
     const hasNews = this.#hasAnsweringChanged || this.#events.length + this.#announcements.burst.length > 0
@@ -327,7 +333,7 @@ class Watch implements SegmentEnvironment {
   }
 }
 
-/** Runs `cluster/liveness` on one interface. */
+/** The actor that runs failure detection (`cluster/liveness`) on one interface. It is also called the watch. */
 export const livenessActor: Actor<LivenessActorConfig, Watch, LivenessMessage> = {
   kind: "watch",
   start: (config, context) => new Watch(config, context),

@@ -54,19 +54,19 @@ interface NodeWatchState {
   readonly config: NodeWatchConfig
   readonly nodes: Map<string, NodeFacts>
   watch: NodeWatchSchedule
-  /** The next round and its start time. Undefined during a round, and before the Nodes are listed. */
+  /** The next round of probes and its start time. Undefined during a round, and before the Nodes are listed. */
   planned: { readonly probeRound: ProbeRound; readonly atMs: number } | undefined
-  /** The running round. */
+  /** The round of probes that is running, if any. */
   probeRound: ProbeRound | undefined
-  /** Numbers the rounds, so that a late reply does not count for a later one. */
+  /** The number of the current round of probes, so that a late reply does not count for a later round. */
   round: number
   requestedAtMs: number
   answered: Set<string>
-  /** By node, the port that last replied. A firewall may drop probes to the routine port. */
+  /** The port on which each node last replied. A firewall may drop probes to the routine port. */
   readonly portOf: Map<string, number>
 }
 
-/** Unanswered probes are repeated after this time, because a packet may be lost. */
+/** The delay after which an unanswered probe is repeated, because a packet may be lost. */
 const probeRetryMs = 110
 
 /**
@@ -158,7 +158,7 @@ function schedule(state: NodeWatchState, probeRound: ProbeRound, context: Contex
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
 
-/** Moves the next round forward. A running round is cancelled only for a thorough one. */
+/** Starts the next round of probes earlier than planned. A running round is cancelled only for a thorough one. */
 function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: Context<Message>): void {
   const { probeRound, planned } = state
   const isEarlier =

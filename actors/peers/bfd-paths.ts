@@ -39,7 +39,10 @@ export function selectBfdSessions(
   return watched
 }
 
-/** Adds newly discovered addresses. They stay when a BGP session goes down, so that BFD detects the router's return. */
+/**
+ * Adds the newly discovered addresses of unnumbered peers. They stay when a BGP session goes down, so that BFD detects
+ * the router's return.
+ */
 export function addRouterAddresses(
   known: RouterAddressByPeer,
   sessions: readonly SessionReport[],

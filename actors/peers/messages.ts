@@ -15,10 +15,10 @@ import type { BgpReport, PeerList, PrefixRoutes, SessionReport } from "../sessio
 export type PeersCommand =
   | RoutesUpdate
   | Resync
-  /** The thread has started or restarted, and needs its full state. */
+  /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: BgpThread }
   | { readonly kind: "thread-ended"; readonly thread: BgpThread }
-  /** The desired state from before a restart. It applies until the announcer sends an update. */
+  /** Restores the desired peers and routes from before a restart. They apply until the announcer sends an update. */
   | { readonly kind: "restore"; readonly saved: SavedState<PeerList, string, PrefixRoutes> }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<PeersStatus> }
@@ -28,7 +28,7 @@ export type PeersCommand =
 /** A thread that `/speaker` starts on demand for BGP peers. */
 export type BgpThread = "bgp" | "bfd"
 
-/** Updates the routes of this node, by prefix. */
+/** An update of the routes that this node advertises, by prefix. */
 export interface RoutesUpdate {
   readonly kind: "advertise"
   readonly update: StateUpdate<BgpSettings, string, PrefixRoutes>
@@ -46,7 +46,7 @@ export interface BgpSettings {
   readonly drained: boolean
 }
 
-/** Reports to `/speaker` which threads have to run. */
+/** A message that tells `/speaker` whether the BGP and BFD threads have to run. */
 export interface RequiredBgpThreads {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
@@ -59,6 +59,6 @@ export interface PeersStatus extends Pick<BgpReport, "listeners" | "kernel" | "p
   readonly sessions: readonly SessionReport[]
   /** The BFD sessions. Peers that differ only in their port share one. */
   readonly bfd: readonly BfdSessionReport[]
-  /** Packets to BFD's ports that belong to no session, by reason. */
+  /** The number of packets to BFD's ports that belong to no session, by reason. */
   readonly bfdDropped?: BfdReport["dropped"]
 }

@@ -27,9 +27,11 @@ export interface PeersConfig {
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
   readonly reports: ActorRef<ReportsCommand>
-  /** Absent if the history is off. */
+  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
-  /** Starts and stops the threads, and keeps the desired state across restarts of this actor. */
+  /**
+   * The actor that starts and stops the BGP and BFD threads, and keeps the desired state across restarts of this actor.
+   */
   readonly stateHolder: ActorRef<RequiredBgpThreads | PeersUpdate>
   readonly secrets?: SecretAccess
 }
@@ -42,13 +44,16 @@ interface PeersState {
   readonly advertised: Replica<BgpSettings, string, PrefixRoutes>
   /** The desired state of the BGP thread. */
   readonly desired: DesiredState<PeerList, string, PrefixRoutes>
-  /** Undefined before the announcer's first update. Until then the BFD thread keeps its sessions. */
+  /**
+   * The desired BFD session of each peer. Undefined before the announcer's first update; until then the BFD thread
+   * keeps its sessions.
+   */
   readonly watched: BfdSessionsByPeer | undefined
   readonly found: RouterAddressByPeer
   readonly paths: BfdPathStates
   readonly bgp: BgpReport | undefined
   readonly bfd: BfdReport | undefined
-  /** The session states last written, and the delay of the scheduled write. */
+  /** The BGPSessionStates that were last written. `writeInMs` is the delay of the scheduled write. */
   readonly written: SessionStates | undefined
   readonly writeInMs: number | undefined
 }
@@ -232,7 +237,9 @@ const statusOf = ({ bgp, bfd }: PeersState): PeersStatus =>
     problem: bgp?.problem,
   })
 
-/** A change to or from Established is written after the short delay. Other state changes use the long one. */
+/**
+ * The delay before a change to or from Established is written to the BGPSessionState. Other changes use the long delay.
+ */
 const shortWriteDelayMs = 1_000
 const longWriteDelayMs = 10_000
 

@@ -46,14 +46,14 @@ function sessionOf({ password, authentication, ...settings }: PeerSession, nodeN
   })
 }
 
-/** Removes the reference to the password Secret, and keeps the password. */
+/** Returns the peer with its password, and without the reference to the password Secret. */
 function withText(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { passwordSecret: _, ...frr } = peer.frr
   return { ...peer, frr }
 }
 
-/** Removes the password if the peer refers to a Secret. */
+/** Returns the peer without its password if it refers to a Secret. */
 function withReference(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { passwordUnread: _, session, ...rest } = peer

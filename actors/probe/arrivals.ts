@@ -9,7 +9,7 @@ import type { RequestCountsReply, Layer2Command } from "../layer2/messages.ts"
 import { failAllProbes, sleepInProbe, toProbeSuccess } from "./context.ts"
 import type { ArrivalProbeName } from "./messages.ts"
 
-/** The layer 2 thread aggregates its counters within this time. */
+/** The wait before request counters are read. The layer 2 thread aggregates its counters within this time. */
 const countedWithinMs = 300
 const answerWithinMs = 500
 

@@ -11,7 +11,7 @@ import { decideInterfaceUse, type NamePattern } from "../layer2/selection.ts"
 import type { ProbeSubject } from "./messages.ts"
 import type { ProbeRateLimiter } from "./request-budget.ts"
 
-/** The input of every probe. */
+/** The input that every probe of `troupe diagnose` gets. */
 export interface ProbeContext {
   readonly environment: Environment
   readonly host: HostPort

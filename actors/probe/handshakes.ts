@@ -6,20 +6,23 @@ import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protoc
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
 import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess, roundMs } from "./context.ts"
 
-/** Source ports above Linux's ephemeral range. The socket filter passes only these. */
+/**
+ * The first source port of TCP probes, above Linux's ephemeral range. The socket filter passes only this range of
+ * ports.
+ */
 const firstPort = 61_440
 const ports = 64
-/** Source ports rotate, so that probes that run at the same time are different flows. */
+/** The number of probes sent. It rotates the source port, so that concurrent probes are different flows. */
 let probesSent = 0
-/** The timeout for each of the two attempts. */
+/** The timeout for each of the two attempts of a handshake probe. */
 const timeoutMs = 500
 
 export interface HandshakeTarget {
-  /** An address of this node. */
+  /** The source address of the probe, which is an address of this node. */
   readonly source: Ip
   readonly destination: Ip
   readonly port: number
-  /** Sends an empty UDP datagram instead of a SYN. Only an ICMP error counts as an answer to it. */
+  /** If true, the probe is an empty UDP datagram instead of a SYN. Only an ICMP error counts as an answer to it. */
   readonly isUdp?: boolean
   /** The destination MAC, which bypasses the kernel's routes. */
   readonly mac: Uint8Array

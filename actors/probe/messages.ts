@@ -2,7 +2,10 @@ import type { Observations, ProbeTargets, ProbeName, ServicePort } from "../../d
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { SessionReport } from "../session/messages.ts"
 
-/** /debug/probe → probe actor, which queries the announcer and the peers actor → observer thread. */
+/**
+ * A request to /debug/probe goes to the probe actor. That actor queries the announcer and the `peers` actor, and then
+ * has the observer thread run the probes.
+ */
 
 /** A request to run probes for one Service. */
 export interface ProbeCommand {
@@ -20,7 +23,7 @@ export type ProbeReply =
   /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
-/** The probes that the observer thread runs. The others read counters of the layer 2 thread. */
+/** The names of the probes that the observer thread runs. All other probes read counters of the layer 2 thread. */
 export type ObserverProbeName = Exclude<ProbeName, ArrivalProbeName>
 export type ArrivalProbeName = "receivedRequests" | "clients"
 
@@ -39,7 +42,7 @@ export interface ObserverReply {
 
 export interface ProbeSubject {
   readonly addresses: readonly string[]
-  /** TCP and UDP ports. */
+  /** The Service's TCP and UDP ports. */
   readonly ports: readonly ServicePort[]
   readonly endpoints: readonly EndpointTarget[]
   readonly omittedEndpoints: number
@@ -61,10 +64,10 @@ export interface EndpointTarget {
 export interface AnnouncingNode {
   readonly node: string
   readonly isThisNode: boolean
-  /** The node's own addresses. Empty if unknown. */
+  /** The announcing node's own addresses. Empty if unknown. */
   readonly addresses: readonly string[]
   /** The MACs from the node's gossip metadata. Empty if unknown. */
   readonly macs: readonly string[]
-  /** The interfaces on which it announces the Service. Absent means all. */
+  /** The interfaces on which the node announces the Service. Absent means all. */
   readonly interfaces?: readonly string[]
 }

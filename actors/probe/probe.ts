@@ -33,11 +33,11 @@ type KnownServiceDetails = Omit<ServiceDetails, "known"> & {
   readonly targets: ProbeTargets
 }
 
-/** The thread uses about 14 MB, so it stops when it is idle. */
+/** The idle time after which the probe thread stops. The thread uses about 14 MB. */
 const idleTimeoutMs = 60_000
 /** The timeout for queries to other actors of the speaker. */
 const queryTimeoutMs = 2_000
-/** A probe may have to wait for the ARP rate limit. */
+/** The timeout of a request to the probe thread. It is long because a probe may have to wait for the ARP rate limit. */
 const probeTimeoutMs = 25_000
 
 /** Serves the probe requests of `troupe diagnose`. */

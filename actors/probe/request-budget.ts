@@ -1,6 +1,9 @@
 import type { Environment } from "../../supervision/environment.ts"
 
-/** Switches with ARP inspection accept about 15 packets a second from a port. Replies and clients need the rest. */
+/**
+ * The rate limit for ARP and NDP probes. Switches with ARP inspection accept about 15 packets a second from a port, and
+ * replies to clients need the rest.
+ */
 const maxRequestsPerSecond = 4
 const maxQueueLength = 15 * maxRequestsPerSecond
 

@@ -121,7 +121,7 @@ const addressee = (frame: Uint8Array, family: "ipv4" | "ipv6"): Ip =>
 
 const linkLocal = "fe80::1" as Ip
 
-/** Any host on the segment can flood replies. */
+/** The maximum number of collected replies, because any host on the segment can send a flood of them. */
 const maxReplies = 1_000
 
 /** Returns the link's address in the subnet of `target`, if it has one. */

@@ -10,7 +10,7 @@ import { findSourceAddress, resolveMac } from "./resolver.ts"
 export interface RouterPath {
   readonly link: ProbeLink
   readonly peer: Ip
-  /** Absent if the peer is directly connected. */
+  /** The next hop toward the peer. Absent if the peer is directly connected. */
   readonly gateway?: Ip
 }
 

@@ -45,6 +45,9 @@ export function aggregateSources(sources: readonly SourceRoute[]): readonly Sour
     .map(({ source }) => source)
 }
 
-/** The gateway matters only for rejected sources. Otherwise each node's Pod route would be listed. */
+/**
+ * Returns true if two sources have the same reverse path result. The gateway matters only for rejected sources;
+ * otherwise each node's Pod route would be listed.
+ */
 const hasSameResult = (a: SourceRoute, b: SourceRoute): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

@@ -4,7 +4,10 @@ import type { ServiceDetails, ProbedService } from "../announcer/service-details
 import type { SessionReport } from "../session/messages.ts"
 import type { EndpointTarget, AnnouncingNode, ProbeSubject } from "./messages.ts"
 
-/** These limits bound the duration and the traffic of a probe. */
+/**
+ * The maximum number of endpoints to probe. This and the following limits bound the duration and the traffic of a
+ * probe.
+ */
 const maxEndpoints = 512
 const maxAddresses = 4
 const maxPorts = 128

@@ -6,13 +6,13 @@ import type { Log } from "../../supervision/actor.ts"
 export interface LastServiceReport {
   readonly findings: readonly ServiceFinding[]
   readonly atMs: number
-  /** The number of findings that did not fit. */
+  /** The number of findings that did not fit into the ServiceReport. */
   readonly omittedCount: number
 }
 
 export const noServiceReport: LastServiceReport = { findings: [], atMs: Number.NEGATIVE_INFINITY, omittedCount: 0 }
 
-/** The renewal interval. The controller ignores a report that is not renewed. */
+/** The interval at which a ServiceReport is renewed. The controller ignores a report that is not renewed. */
 const repeatReportMs = 15_000
 
 /** Writes the ServiceReport if the findings changed, and every 15 seconds while there are any. */

@@ -10,7 +10,7 @@ import {
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 
-/** This node's counters at the time when each Service was reported unreachable. */
+/** This node's ARP and NDP request and reply counts at the time when each Service was reported unreachable. */
 export type RequestCounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
 
 interface CounterSample {
@@ -19,9 +19,9 @@ interface CounterSample {
   readonly replies: number
 }
 
-/** The minimum observation time before a finding. */
+/** The minimum time for which the counters are observed before a cause is reported. */
 const minObservationMs = 20_000
-/** Additional observation time per affected Service, because the monitor probes addresses one by one. */
+/** The additional observation time per affected Service, because the monitoring node probes addresses one by one. */
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service and other nodes report that they get no reply. */
@@ -35,7 +35,7 @@ export const isReportedUnreachable = (service: ReportedService | undefined): boo
  */
 export function findLeaderProblems(
   before: RequestCounterBaselines,
-  /** The Services for which `isReportedUnreachable` holds. */
+  /** The Services that this node announces and that other nodes get no reply for. */
   concerned: ReadonlyMap<ServiceKey, ReportedService>,
   { counters }: Pick<Layer2NetworkState, "counters">,
   self: string,

@@ -8,13 +8,13 @@ import type { PeersUpdate, SessionReport } from "../session/messages.ts"
 export type ReportsCommand =
   | ServicesUpdate
   | PeersUpdate
-  /** The state of the sessions with these peers. */
+  /** The state of this node's BGP sessions. */
   | { readonly kind: "sessions"; readonly sessions: readonly SessionReport[] }
   | Layer2NetworkState
-  /** Forwarded from the layer 2 thread. */
+  /** A take-over, yield, hand-over or conflict, forwarded from the layer 2 thread. */
   | Layer2Event
 
-/** Updates the Services that this node may announce. */
+/** An update of the Services that this node may announce. */
 export interface ServicesUpdate {
   readonly kind: "services"
   readonly update: StateUpdate<ServicesUpdateHeader, ServiceKey, ReportedService>
@@ -22,14 +22,17 @@ export interface ServicesUpdate {
 
 /** The part of a `ServicesUpdate` that belongs to no Service. */
 export interface ServicesUpdateHeader {
-  /** No ServiceL2Status is changed until this is true, because the layer 2 thread may still use an older table. */
+  /**
+   * True once the announcer has published its layer 2 table. Until then no ServiceL2Status is changed, because the
+   * layer 2 thread may still use an older table.
+   */
   readonly hasLayer2Table: boolean
 }
 
 /** A Service, and how this node announces it. */
 export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"> {
   readonly ips: readonly string[]
-  /** Absent if this node does not announce the Service by layer 2. */
+  /** The layer 2 announcement of the Service. Absent if this node does not announce it by layer 2. */
   readonly layer2?: {
     readonly interfaces: "all" | readonly string[]
     /** True if none of the selected interfaces exists on this node, so that it answers no request. */
@@ -42,12 +45,12 @@ export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"
   }
 }
 
-/** The state of gossip, layer 2 and the witness from which findings are derived. */
+/** The state of gossip, layer 2 and the witness, from which the `reports` actor derives the problems of Services. */
 export interface Layer2NetworkState {
   readonly kind: "neighbours"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>
-  /** The addresses that this node leads according to gossip, and has yielded. */
+  /** The addresses that this node leads according to gossip, but leaves to another host. */
   readonly yielded: readonly string[]
   /** The addresses whose probes get no reply, each with its leader. */
   readonly silentLeaders: ReadonlyMap<string, string>

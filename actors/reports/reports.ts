@@ -53,13 +53,16 @@ const initialNetworkState: Layer2NetworkState = {
   conflicts: [],
 }
 
-/** Writes are debounced, because routes and Services change together. */
+/** The debounce delay for status writes, because routes and Services change together. */
 const writeWithinMs = 50
 const writeAtLatestMs = 1_000
-/** Findings within this time go into one report. */
+/** The delay before findings are computed, so that those that arise together go into one report. */
 const checkDelayMs = 50
 const checkIntervalMs = 5_000
-/** By this time a restarted speaker has detected again what it had reported before. */
+/**
+ * The delay of the first check after a start. By then a restarted speaker has detected again what it had reported
+ * before.
+ */
 const firstCheckMs = 12_000
 
 /**

@@ -17,10 +17,13 @@ export class ServiceStatuses {
   readonly #byAddress = new NameIndex<string>()
   readonly #byPrefix = new NameIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
-  /** The statuses that `takeChanges` has returned. A kind is absent until its first, full set. */
+  /**
+   * The statuses that `takeChanges` has returned, by resource kind. A kind is absent until its first full set was
+   * returned.
+   */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
-  /** Undefined until the announcer has decided all Services. */
+  /** The Services that this node may announce. Undefined until the announcer has decided all of them. */
   get services(): ReadonlyMap<ServiceKey, ReportedService> | undefined {
     return this.#services.header && this.#services.entries
   }
@@ -29,7 +32,10 @@ export class ServiceStatuses {
     return this.#routes.header
   }
 
-  /** Returns the keys of the changed Services, or undefined for a version check and after a gap. */
+  /**
+   * Applies an update and returns the keys of the changed Services. Returns undefined if the update only checks the
+   * version, or if an earlier one was missed.
+   */
   applyServices({ update }: ServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
     for (const [key, before] of previous ?? []) {
@@ -41,7 +47,10 @@ export class ServiceStatuses {
     return previous && [...previous.keys()]
   }
 
-  /** Returns false for a version check and after a gap. */
+  /**
+   * Applies an update of the routes. Returns false if the update only checks the version, or if an earlier one was
+   * missed.
+   */
   applyRoutes({ update }: PeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
     if (previous === undefined) return false
@@ -53,7 +62,7 @@ export class ServiceStatuses {
     return true
   }
 
-  /** Returns the keys of the Services that have an address. */
+  /** Returns the keys of the Services that have the address `ip`. */
   servicesOn(ip: string): readonly ServiceKey[] {
     return this.#byAddress.get(ip)
   }

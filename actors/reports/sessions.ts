@@ -6,9 +6,9 @@ import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { PeerList, SessionReport } from "../session/messages.ts"
 import type { ReportedService } from "./messages.ts"
 
-/** The BGP sessions of this node. */
+/** The BGP sessions of this node, and since when each has been down. */
 export interface SessionOutages {
-  /** Undefined before the first update. */
+  /** The desired BGP peers. Undefined before the first update. */
   readonly peers: PeerList | undefined
   readonly reports: readonly SessionReport[]
   /** The time at which each session went down, by the name of its BGPPeer. */
@@ -33,10 +33,16 @@ export function updateSessionOutages(
   }
 }
 
-/** A speaker or a router that restarts has its sessions back within this time. */
+/**
+ * The minimum duration of a BGP outage before it is reported. A speaker or router that restarts has its sessions back
+ * within this time.
+ */
 const minOutageMs = 60_000
 
-/** With graceful restart a router keeps the routes of a lost session for some time. */
+/**
+ * Returns how long a session must be down before it is reported. With graceful restart it is longer, because the router
+ * keeps the routes for some time.
+ */
 const reportDelayMs = ({ session: { gracefulRestart } }: PeerList[number]): number =>
   minOutageMs + (gracefulRestart?.seconds ?? 0) * 1000
 

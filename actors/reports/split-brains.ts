@@ -9,7 +9,7 @@ import { describeWitnessConflict, describeGossipSplit, type SplitBrainRecord } f
 export type SplitBrains = ReadonlyMap<string, SplitBrainRecord>
 
 const maxSplits = 4096
-/** A split brain ends after this time without evidence. */
+/** The time without new evidence after which a split brain counts as ended. */
 const expiryMs = 30_000
 
 const keyOf = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "node">): string =>
@@ -83,7 +83,9 @@ export function toSplitBrainFindings(
   })
 }
 
-/** Reuses the Service's condition after a restart, while this node still yields the address. */
+/**
+ * Builds a split-brain finding from the Service's condition after a restart, while this node still yields the address.
+ */
 function findingFromCondition(
   { conditions, ips }: ReportedService,
   yielded: ReadonlySet<string>,

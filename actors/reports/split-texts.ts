@@ -4,9 +4,9 @@ import type { ServiceFinding } from "../../config/cluster-api.ts"
 /** A split brain between this node and another. */
 export interface SplitBrainRecord extends Pick<ServiceFinding, "reason" | "message"> {
   readonly ip: string
-  /** The other node. */
+  /** The other node that announces the address. */
   readonly node: string
-  /** The time of the last evidence. */
+  /** The time of the last evidence of the split brain. */
   readonly lastSeenMs: number
 }
 
@@ -14,7 +14,7 @@ interface ObservedClaim {
   readonly ip: string
   readonly node: string
   readonly mac: string
-  /** The interface of this node. */
+  /** The interface of this node on which the other node's claim arrived. */
   readonly interface: string
   readonly ownMac: string
 }

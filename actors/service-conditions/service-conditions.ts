@@ -30,19 +30,19 @@ interface ReceivedReport {
 
 interface KnownService {
   readonly uid: string
-  /** The conditions of the types in `kinds`. */
+  /** The Service's conditions of the types that this actor manages, by type. */
   readonly conditions: Readonly<Record<string, ServiceCondition>>
 }
 
 interface ServiceConditionsState {
   readonly api: ClusterApi
-  /** Services that have a condition of a type in `kinds`. */
+  /** The Services that have a condition of a type that this actor manages. */
   readonly services: Map<ServiceKey, KnownService>
   /**
    * The latest report of each node. A deleted report counts until it expires, because its speaker may be restarting.
    */
   readonly received: Map<string, ReceivedReport>
-  /** Whether the initial lists of reports, and of all resources, are complete. */
+  /** True once the initial list of reports is complete. `isSynced` says the same for all resources. */
   hasListedReports: boolean
   isSynced: boolean
   /** The desired conditions last sent to the API client, by type. */

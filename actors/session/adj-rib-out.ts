@@ -17,16 +17,19 @@ import type { RouteGroup } from "./messages.ts"
 /** Routes sent to this peer, and pending UPDATEs (RFC 4271 §3.2). Exists while the session is established. */
 export interface AdjRibOut {
   readonly context: RouteContext
-  /** Attribute key by prefix. Mutated in place, because copying it for each UPDATE would dominate the cost. */
+  /**
+   * The key of the path attributes with which each prefix was sent. Mutated in place, because copying it for each
+   * UPDATE would dominate the cost.
+   */
   readonly sent: Map<string, string>
   readonly pending: Iterator<RibOutUpdate> | undefined
-  /** The socket's buffer is full, until the connection reports `drained`. */
+  /** True while the socket's buffer is full, until the connection reports `drained`. */
   readonly isBlocked: boolean
   /** Families that get an End-of-RIB marker after the pending UPDATEs. */
   readonly endOfRibDue: readonly Family[]
   /** Families that get an End of Route Refresh marker after the pending UPDATEs (RFC 7313). */
   readonly refreshEndDue: readonly Family[]
-  /** Per family, the time of the last route refresh and whether another is scheduled. Mutated in place. */
+  /** The time of each family's last route refresh, and whether another is scheduled. Mutated in place. */
   readonly lastRefresh: Map<Family, { readonly atMs: number; due: boolean }>
   readonly refused: readonly RefusedRoute[]
   readonly wanted: number
@@ -38,11 +41,11 @@ export interface AdjRibOut {
 export interface UpdateBatchResult {
   readonly ribOut: AdjRibOut
   readonly updatesSent: number
-  /** UPDATEs remain for another batch. */
+  /** True if UPDATEs remain for another batch. */
   readonly hasMore: boolean
 }
 
-/** Batch size, about 250 KB. Other sessions of the thread run between batches. */
+/** The number of UPDATEs in a batch, about 250 KB. Other sessions of the thread run between batches. */
 const updatesPerBatch = 64
 
 export const createAdjRibOut = (context: RouteContext, endOfRibDue: readonly Family[]): AdjRibOut => ({

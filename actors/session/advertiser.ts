@@ -16,7 +16,7 @@ export interface RouterAdvertiserMessage {
 
 interface AdvertiserState {
   readonly device: string
-  /** Advertisements sent since the last error, up to `initialAdvertisements`. */
+  /** The number of Router Advertisements sent since the last error, up to `initialAdvertisements`. */
   readonly sent: number
   /** The last send error. It is logged once. */
   readonly error?: string
@@ -29,7 +29,7 @@ const initialIntervalMs = 3_000
 /** The minimum interval between periodic advertisements (MinRtrAdvInterval, RFC 4861 §6.2.1). */
 const minIntervalMs = 7_500
 const maxIntervalMs = 10_000
-/** Retry delay while the link is down or its address is tentative. */
+/** The delay before a Router Advertisement is retried while the link is down or its address is tentative. */
 const retryMs = 1_000
 
 export const routerAdvertiserActor: Actor<RouterAdvertiserConfig, AdvertiserState, RouterAdvertiserMessage> = {

@@ -27,8 +27,8 @@ export interface BgpConfig {
   /** Back-off between connection attempts. Default: MetalLB's. */
   readonly retry?: ConnectBackoff
   /**
-   * On shutdown or drain, peers have this time to find other routes before this node withdraws its own (RFC 8326). Default: 300
-   * ms.
+   * The time that peers get to find other routes before this node withdraws its own in a shutdown or drain (RFC 8326).
+   * Default: 300 ms.
    */
   readonly drainMs?: number
 }
@@ -48,9 +48,9 @@ type Message =
 interface PeerEntry {
   readonly ref: ActorRef<PeerMessage>
   readonly desired: DesiredPeer
-  /** The actor has started, and no exit has been reported. */
+  /** True if the peer's actor has started and no exit has been reported. */
   readonly isAlive: boolean
-  /** The session is closing. Its actor is stopped afterwards. */
+  /** True while the session closes. Its actor is stopped afterwards. */
   readonly isClosing: boolean
   readonly report?: SessionReport
   /** Routes imported from the peer. Absent if there are none. */
@@ -71,16 +71,19 @@ interface BgpState {
   readonly paths: BfdPathStates
   readonly subscribers: readonly ActorRef<BgpReport>[]
   readonly lastReportMs: number
-  /** Callers that wait for the shutdown. Once set, peer updates are ignored. */
+  /** The callers that wait for the shutdown to complete. Once this is set, peer updates are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
 }
 
 type BgpContext = Context<Message>
 
 const reportEveryMs = 100
-/** Beyond this limit, a new subscriber replaces the oldest one. */
+/** The maximum number of subscribers. Beyond it, a new subscriber replaces the oldest one. */
 const subscriberLimit = 8
-/** A router needs a few milliseconds to change its routes, and the Pod's grace period is two seconds. */
+/**
+ * The default time between GRACEFUL_SHUTDOWN and the withdrawal of routes. A router needs a few milliseconds to change
+ * its routes, and the Pod's grace period is two seconds.
+ */
 const defaultDrainMs = 300
 const shutdownText = "speaker is shutting down"
 
@@ -179,7 +182,10 @@ function setPeers(state: BgpState, desired: readonly DesiredPeer[], context: Bgp
   return scheduleReport(syncKernelRoutes(listen(next, desired, context), context), context)
 }
 
-/** The colon in the ID avoids a clash with the name of a BGPPeer. */
+/**
+ * Starts the actor that installs imported routes in the kernel. The colon in its ID avoids a clash with the name of a
+ * BGPPeer.
+ */
 const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesMessage> =>
   context.spawn({
     id: "kernel:routes",

@@ -23,13 +23,13 @@ export type CollidingSessionTimer = "hold" | "keepalive"
 
 const names: Readonly<Record<CollidingSessionTimer, string>> = { hold: "second-hold", keepalive: "second-keepalive" }
 
-/** A timer of the second session has expired. */
+/** The message that a timer of a `CollidingSession` has expired. */
 export interface CollidingSessionTimerMessage {
   readonly kind: "second-timer"
   readonly timer: CollidingSessionTimer
 }
 
-/** Creates a second session in the Active state. */
+/** Creates the session for a colliding inbound connection, in the Active state. */
 export const createCollidingSession = (
   config: SessionConfig,
   known: boolean,
@@ -39,7 +39,7 @@ export const createCollidingSession = (
   connection,
 })
 
-/** Passes an event to the second session. Returns undefined if that closes it. */
+/** Passes an event to a colliding session. Returns undefined if that closes it. */
 export function stepCollidingSession(
   { session: before, connection: number }: CollidingSession,
   event: Event,
@@ -52,7 +52,10 @@ export function stepCollidingSession(
   return isClosed ? undefined : { session, connection: number }
 }
 
-/** Performs an effect. Returns true if the second session has ended. That session never reconnects or advertises routes. */
+/**
+ * Performs an effect of a colliding session, which never reconnects or advertises routes. Returns true if the session
+ * has ended.
+ */
 function perform(
   effect: Effect,
   connection: BgpConnection | undefined,

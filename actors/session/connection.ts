@@ -21,7 +21,7 @@ import { describeNetworkError } from "./network-error.ts"
 export interface BgpConnection {
   /** Local address. Undefined until the connection is open. */
   readonly local: Ip | undefined
-  /** Local address and port. */
+  /** The local address and port of the connection. */
   readonly localEnd: Endpoint | undefined
   readonly remoteEnd: Endpoint
   /** All addresses of the interface that has the local address. */
@@ -29,7 +29,7 @@ export interface BgpConnection {
   send(message: Message): boolean
   /** Sends an encoded message. Returns false if the socket's buffer is full, and `drained` is called later. */
   write(bytes: Uint8Array): boolean
-  /** Acknowledges one call of `events`, for flow control. */
+  /** Acknowledges one call of the handler `events`. Reading pauses if too many calls are unacknowledged. */
   acknowledge(): void
   /** Flushes and closes the connection. Later input is ignored. */
   finish(): void
@@ -45,14 +45,14 @@ export interface BgpConnectionHandlers {
   onClosed(): void
 }
 
-/** Reading pauses at this many unacknowledged chunks. A chunk has at most 64 KiB. */
+/** The number of unacknowledged chunks of input at which reading pauses. A chunk has at most 64 KiB. */
 const maxPendingChunks = 4
 
-/** The peer has this time to read the last NOTIFICATION and to close. Then this node closes. */
+/** The time that the peer gets to read the last NOTIFICATION and to close. Then this node closes the connection. */
 const lingerMs = 1_000
 
 /**
- * The connection is closed if the socket's buffer stays full for this time, as RFC 9687 suggests for the Send Hold Timer.
+ * The Send Hold Time that RFC 9687 suggests. The connection is closed if the socket's buffer stays full for this long.
  * Otherwise a peer that sends KEEPALIVEs but never reads would keep stale routes forever.
  */
 const sendHoldMinutes = 8
@@ -112,7 +112,7 @@ function createConnection(
   let pendingChunks = 0
   let isClosed = false
   let stopLinger = (): void => {}
-  /** Defined while the socket's buffer is full. */
+  /** Cancels the Send Hold Timer. Defined while the socket's buffer is full. */
   let cancelSendHold: (() => void) | undefined
 
   const tcp = begin({

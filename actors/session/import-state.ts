@@ -27,7 +27,10 @@ export interface RouteImportState {
   readonly publication: { due: boolean }
 }
 
-/** Returns undefined if import is not configured. The counters in `rejected` persist across sessions. */
+/**
+ * Creates the import state of a session, or returns undefined if route import is not configured. The counters in
+ * `rejected` persist across sessions.
+ */
 export function createImportState(
   { import: settings, myASN }: SessionSettings,
   local: Ip,

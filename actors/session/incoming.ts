@@ -5,13 +5,13 @@ import type { Endpoint, NetworkError, TcpConnection, TcpHandlers, Environment } 
 /** An accepted connection. It buffers input until a session adopts it. */
 export interface InboundConnection {
   readonly remote: Endpoint
-  /** Call this once. The connection is open already, so `opened` is not called. */
+  /** Hands the connection to a session. Call it once. The connection is open already, so `opened` is not called. */
   take(on: TcpHandlers): TcpConnection
   /** Closes the connection, after the NOTIFICATION if there is one. */
   refuse(notification?: Notification): void
 }
 
-/** Buffer limit, larger than any OPEN. */
+/** The maximum input that is buffered before a session adopts the connection. It is larger than any OPEN. */
 const maxBufferedBytes = 8_192
 const takenWithinMs = 5_000
 /** Time for the peer to read the NOTIFICATION before the socket is destroyed. */

@@ -12,16 +12,19 @@ import type { KernelRoute, KernelRule, RoutingChange } from "../../supervision/e
  * it.
  */
 export const importRouteProtocolId = 179
-/** Priority of the rules: after those of most CNIs, before the main table (32766). */
+/** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 export const routingRulePriority = 17_900
-/** Priority of the rules for `sources`. They consult the main table first, without its default route. */
+/**
+ * The priority of the rules for additional source addresses (`sources`). They consult the main table first, without its
+ * default route.
+ */
 const mainFirstPriority = 17_899
 const mainTable = 254
 /** Metric of imported routes. */
 const metric = 20
 /** Maximum number of ECMP next hops per prefix. */
 const maxNextHops = 16
-/** The kernel tries the rules one after another for each packet, so there is a limit. */
+/** The maximum number of policy routing rules. The kernel tries the rules one after another for each packet. */
 export const maxRoutingRules = 1_024
 
 /** The routes imported from one peer. */
@@ -46,7 +49,7 @@ export interface PolicyRoutingSources {
 type NextHop = KernelRoute["nextHops"][number]
 export type NextHopResolver = (nextHop: string, device: string | undefined) => Result<NextHop, string>
 
-/** Routes by `toRouteKey`, and rules by `toRuleKey`. */
+/** A set of kernel routes and policy rules, keyed by `toRouteKey` and `toRuleKey`. */
 export interface KernelRoutingState {
   readonly routes: ReadonlyMap<string, KernelRoute>
   readonly rules: ReadonlyMap<string, KernelRule>
@@ -56,7 +59,7 @@ export interface KernelRoutingPlan extends KernelRoutingState {
   readonly unreachable: number
   /** The error for the first unreachable next hop. */
   readonly reasons?: string
-  /** Number of rules that exceed the limit. */
+  /** The number of policy routing rules that are left out because they exceed `maxRoutingRules`. */
   readonly rulesLeft: number
 }
 
@@ -132,7 +135,10 @@ const covered = (texts: readonly string[]): readonly string[] =>
     ({ text }) => text,
   )
 
-/** Adds new routes and rules before it removes old ones, so that there is a route at every moment. */
+/**
+ * Returns the changes that lead from `now` to `wanted`. Additions come before removals, so that there is a route at
+ * every moment.
+ */
 export function diffKernelState(now: KernelRoutingState, wanted: KernelRoutingState): readonly RoutingChange[] {
   const changes: RoutingChange[] = []
   for (const [key, route] of wanted.routes) {

@@ -55,11 +55,14 @@ interface KernelRoutesState {
 
 type KernelContext = Context<KernelRoutesMessage>
 
-/** Debounce delay, because UPDATEs arrive in bursts. */
+/** The debounce delay before routes are written to the kernel, because UPDATEs arrive in bursts. */
 const debounceMs = 20
-/** Batch size, a few milliseconds of work. Sessions run between batches. */
+/** The number of kernel changes in a batch, a few milliseconds of work. Sessions run between batches. */
 const changesPerBatch = 512
-/** Resync interval. The kernel removes the routes of an interface that goes down without a notification. */
+/**
+ * The interval at which the kernel's routes are read again. When an interface goes down, the kernel removes its routes
+ * without a notification.
+ */
 const verifyEveryMs = 3_000
 
 /** Reconciles imported routes and their policy rules with the kernel, including those that a previous process left. */
@@ -99,7 +102,7 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
         return state
     }
   },
-  /** Removes all routes and rules, because they would become stale. */
+  /** Removes Troupe's routes and rules from the kernel, because they would become stale. */
   stop({ installed }, { environment }) {
     if (installed === undefined) return
     environment.routing?.apply(diffKernelState(installed, { routes: new Map(), rules: new Map() }))

@@ -55,7 +55,7 @@ interface ListenerState {
   /** The ifindex that the socket is bound to. A recreated VRF has the same name and another index. */
   readonly deviceIndex?: number | undefined
   readonly error?: string
-  /** Allowed peers by address. */
+  /** The peers that may connect, by address. */
   readonly admitted: ReadonlyMap<string, ConnectionAdmission>
   /** Addresses of the peers whose key is installed on the socket. */
   readonly keyed: ReadonlySet<string>
@@ -64,10 +64,10 @@ interface ListenerState {
   readonly refusalLoggedMs: number
 }
 
-/** "TTL security is not supported on this host" */
+/** The delay before a failed listener is opened again, and the interval at which its device is checked. */
 const retryMs = 3_000
 const refusalEveryMs = 10_000
-/** With this TTL even the first packet passes TTL security of the peer (RFC 5082). */
+/** The TTL of the listener's packets. With it, even the first packet passes the peer's TTL security (RFC 5082). */
 const maxTtl = 255
 
 export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage> = {

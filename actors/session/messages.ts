@@ -19,7 +19,10 @@ export type BgpCommand =
   /** Closes all sessions, then replies. Sends Cease/Administrative Shutdown unless graceful restart keeps the routes. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
-/** Updates the peers, and the routes by prefix. A peer that is not in the header is closed. `PeerTable` applies it. */
+/**
+ * An update of the peers, and of the routes by prefix. A peer that is not in the header is closed. `PeerTable` applies
+ * it.
+ */
 export interface PeersUpdate {
   readonly kind: "peers-update"
   readonly update: StateUpdate<PeerList, string, PrefixRoutes>
@@ -41,7 +44,10 @@ export interface DesiredPeer {
    * first.
    */
   readonly routes: readonly RouteGroup[]
-  /** The node is drained. Removed routes are first advertised with GRACEFUL_SHUTDOWN (RFC 8326), and then withdrawn. */
+  /**
+   * True if the node is drained. Removed routes are then first advertised with GRACEFUL_SHUTDOWN (RFC 8326), and
+   * withdrawn later.
+   */
   readonly drained?: true
   /** Additional settings for the FRR backends. */
   readonly frr?: PeerForFrr
@@ -53,7 +59,7 @@ export type BfdPathStates = Readonly<Record<string, BfdPathState>>
 export interface BfdPathState {
   /** Number of BFD path failures. An increase closes the BGP session. */
   readonly losses: number
-  /** BFD is Up. A change to true skips the connect back-off. */
+  /** True if the BFD session is Up. A change to true skips the connect back-off. */
   readonly up: boolean
 }
 
@@ -74,7 +80,7 @@ export interface RouteGroup {
   readonly med?: number
   /** Number of times to prepend the local ASN. Ignored for iBGP. */
   readonly prepend?: number
-  /** Canonical CIDR text. */
+  /** The prefixes of the group, in canonical CIDR notation. */
   readonly prefixes: readonly string[]
 }
 
@@ -82,9 +88,9 @@ export interface RouteGroup {
 export interface BgpReport {
   readonly kind: "bgp-report"
   readonly sessions: readonly SessionReport[]
-  /** Absent if there is no listening socket. */
+  /** The sockets that listen for inbound BGP connections. Absent if there are none. */
   readonly listeners?: readonly ListenerReport[]
-  /** Absent if this backend does not manage kernel routes. */
+  /** The state of the imported routes in the kernel. Absent if this backend does not manage kernel routes. */
   readonly kernel?: KernelRoutesReport
   /** The reason why FRR has not applied its configuration, if any. */
   readonly problem?: string
@@ -94,9 +100,9 @@ export interface BgpReport {
 export interface ImportReport {
   readonly accepted: number
   readonly maximum: number
-  /** The peer exceeded `maximum`, and some routes were dropped. */
+  /** True if the peer exceeded the prefix limit `maximum`, so that some routes were dropped. */
   readonly surplus: boolean
-  /** Rejected routes by reason, since the peer actor started. */
+  /** The number of rejected routes by reason, since the peer actor started. */
   readonly rejected: Readonly<Record<ImportRejection, number>>
 }
 
@@ -104,7 +110,7 @@ export interface ImportReport {
 export interface KernelRoutesReport {
   readonly routes: number
   readonly rules: number
-  /** Routes whose next hop this host cannot reach. */
+  /** The number of routes whose next hop this host cannot reach. */
   readonly unreachable: number
   /** The number of desired changes that the kernel has rejected. */
   readonly failed: number
@@ -118,7 +124,7 @@ export interface ListenerReport {
   readonly vrf?: string
   /** Number of peers that may connect. */
   readonly peers: number
-  /** Connections accepted and refused since the listener actor started. */
+  /** The number of connections accepted since the listener actor started. `refused` counts the others. */
   readonly accepted: number
   readonly refused: number
   /** The socket's error, if any. */
@@ -130,15 +136,21 @@ export interface SessionReport {
   readonly name: string
   readonly address: string
   readonly port: number
-  /** The configured ASN. */
+  /** The configured local AS number. */
   readonly myASN: number
   readonly peerASN: SessionSettings["peerASN"]
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
-  /** Unix milliseconds of the last change of `state`. */
+  /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
-  /** Unix milliseconds when the session last left Established. Absent if it has not since the actor started. */
+  /**
+   * The time at which the session last left Established, in Unix milliseconds. Absent if it has not since the actor
+   * started.
+   */
   readonly lostMs?: number
-  /** Unix milliseconds of the last change of the password or key. Absent if there was none since the actor started. */
+  /**
+   * The time of the last change of the password or key, in Unix milliseconds. Absent if there was none since the actor
+   * started.
+   */
   readonly passwordChangedMs?: number
   /** Human-readable reason for the last failure. */
   readonly lastError?: string
@@ -147,16 +159,16 @@ export interface SessionReport {
   readonly updatesSent: number
   /** Message counts since the peer actor started. Absent if the FRR backend does not provide them. */
   readonly messages?: { readonly sent: MessageCounts; readonly received: MessageCounts }
-  /** Transitions into and out of Established since the peer actor started. */
+  /** The number of transitions into Established since the peer actor started. `downs` counts those out of it. */
   readonly ups: number
   readonly downs: number
-  /** Capabilities sent and received in the most recent OPEN messages. */
+  /** The capabilities in the most recent OPEN that this node sent. `received` has those of the peer. */
   readonly offered?: readonly CapabilityReport[]
   readonly received?: readonly CapabilityReport[]
   /** Negotiated parameters. Present while the session is established. */
   readonly negotiated?: NegotiatedReport
   readonly transport: TransportReport
-  /** Present if route import is configured. */
+  /** The counters of routes imported from the peer. Present if route import is configured. */
   readonly imported?: ImportReport
   /** BFD state. Present only if FRR runs BFD. */
   readonly bfd?: "up" | "down" | "init" | "admin-down"
@@ -182,11 +194,14 @@ export interface CapabilityReport {
 
 /** The TCP parameters of a session, without keys. */
 export interface TransportReport {
-  /** Absent while there is no connection. */
+  /** The local address and port. Absent while there is no connection. */
   readonly local?: Endpoint
-  /** For an unnumbered peer, the discovered address, or the interface name before discovery. */
+  /**
+   * The peer's address and port. For an unnumbered peer, the address is the discovered one, or the interface name
+   * before discovery.
+   */
   readonly remote: Endpoint
-  /** TCP MD5 (RFC 2385) or TCP-AO (RFC 5925). */
+  /** The authentication of TCP segments: none, TCP MD5 (RFC 2385) or TCP-AO (RFC 5925). */
   readonly authentication: "none" | "md5" | "ao"
   /** TTL security: how many hops away the peer may be (RFC 5082). */
   readonly ttlSecurityHops?: number
@@ -210,9 +225,9 @@ export interface RoutesReport {
 }
 
 export interface SentRouteGroup extends Omit<RouteGroup, "prefixes"> {
-  /** Prefixes that were sent. */
+  /** The prefixes that were advertised to the peer. */
   readonly sent: readonly string[]
-  /** Prefixes that are pending. */
+  /** The prefixes that have not been advertised to the peer yet. */
   readonly waiting: readonly string[]
 }
 
@@ -228,7 +243,7 @@ export interface NegotiatedReport {
   readonly families: readonly Family[]
   readonly fourOctetAs: boolean
   readonly extendedMessage: boolean
-  /** IPv4 routes may have an IPv6 next hop. */
+  /** True if IPv4 routes may have an IPv6 next hop (RFC 8950). */
   readonly extendedNextHop: boolean
   readonly routeRefresh: "no" | "plain" | "enhanced"
   readonly gracefulRestart: boolean
@@ -243,6 +258,6 @@ export interface LastNotification {
   readonly subcode: number
   /** Human-readable form, such as `Cease/Administrative Shutdown ("maintenance")`. */
   readonly text: string
-  /** Unix milliseconds. */
+  /** The time at which the NOTIFICATION was sent or received, in Unix milliseconds. */
   readonly atMs: number
 }

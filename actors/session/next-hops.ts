@@ -6,7 +6,7 @@ import type { SessionSettings } from "./messages.ts"
 import { listSessionFamilies } from "./offer.ts"
 
 interface Facts {
-  /** Our address on the connection. */
+  /** This node's address on the connection. */
   readonly local: Ip
   readonly peer: string
   /** All addresses of the interface that has the local address. */
@@ -42,7 +42,7 @@ function nextHopOf(family: Family, facts: Facts): NextHop {
   return family === "ipv4" ? ipv4Hop(facts) : ipv6Hop(facts)
 }
 
-/** Prefers an IPv4 next hop, which every router supports. */
+/** Selects the next hop of IPv4 routes. It prefers an IPv4 address, which every router supports. */
 function ipv4Hop(facts: Facts): NextHop {
   const { local, negotiated } = facts
   if (getIpFamily(local) === "ipv4") return { kind: "reachable", nextHop: local }

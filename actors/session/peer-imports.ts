@@ -8,7 +8,7 @@ import { collectPeerImports } from "./import-state.ts"
 import { logPrefixLimit } from "./log.ts"
 import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
 
-/** Debounce delay, because UPDATEs arrive in bursts. */
+/** The debounce delay before imported routes are published, because UPDATEs arrive in bursts. */
 const debounceMs = 20
 /** Delay before a ROUTE-REFRESH. It limits the requests to a flapping peer. */
 const refreshDelayMs = 2_000

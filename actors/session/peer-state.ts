@@ -27,7 +27,7 @@ export interface PeerConfig {
   readonly name: string
   readonly parent: ActorRef<PeerEvent>
   readonly retry: ConnectBackoff
-  /** When a node is drained, its routes are sent with GRACEFUL_SHUTDOWN for this time before they are withdrawn. */
+  /** The time for which a drained node sends its routes with GRACEFUL_SHUTDOWN before it withdraws them. */
   readonly drainMs: number
 }
 
@@ -63,14 +63,14 @@ export type PeerMessage =
   | { readonly kind: "drained"; readonly connection: number }
   /** Sends the next batch of UPDATEs. */
   | { readonly kind: "pump" }
-  /** The addresses of the interface may have changed. */
+  /** Rechecks the next hops, because the addresses of the interface may have changed. */
   | { readonly kind: "next-hops" }
   /** Performs a route refresh that the rate limit delayed. */
   | { readonly kind: "route-refresh"; readonly family: Family }
   /** The GRACEFUL_SHUTDOWN period of a `close` has ended. */
   | { readonly kind: "drained-out"; readonly notification: Notification }
   | { readonly kind: "graceful-shutdown-over" }
-  /** The imported routes have changed. */
+  /** Sends the imported routes to the parent, because they have changed. */
   | { readonly kind: "publish-imports" }
   /** Requests a route refresh, because routes that exceeded the prefix limit may fit now. */
   | { readonly kind: "request-refresh" }
@@ -80,13 +80,13 @@ export interface PeerState {
   readonly desired?: DesiredPeer
   readonly target?: TcpTarget
   readonly path?: BfdPathState
-  /** Absent before the first `desired` message, or if the settings are invalid. */
+  /** The BGP state machine. Absent before the first `desired` message, or if the settings are invalid. */
   readonly session?: Session
   /** The connection of the session, by its number in `open`. */
   readonly connection?: number
-  /** The session's connection is inbound. */
+  /** True if the peer opened the session's connection. */
   readonly isInbound?: boolean
-  /** A colliding connection, until the collision is resolved. */
+  /** The session on a colliding inbound connection, until the collision is resolved. */
   readonly second?: CollidingSession
   /** All open connections, including those that are only flushing their last message. */
   readonly open: ReadonlyMap<number, BgpConnection>

@@ -3,7 +3,10 @@ import { Replica } from "../../supervision/desired-state.ts"
 import type { DesiredPeer, PeerList, PeersUpdate, PrefixRoutes, RouteGroup } from "./messages.ts"
 import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 
-/** With more changed prefixes, it is cheaper to group and sort all routes again. */
+/**
+ * The maximum number of changed prefixes that are patched into the route groups. With more, it is cheaper to group and
+ * sort all routes again.
+ */
 const maxPatchedPrefixes = 256
 
 /** Turns updates by prefix into the desired routes of each peer. */
@@ -11,7 +14,10 @@ export class PeerTable {
   readonly #replica = new Replica<PeerList, string, PrefixRoutes>()
   #peers: readonly DesiredPeer[] = []
 
-  /** Applies an update and returns all peers. Returns undefined for a version check and after a gap. */
+  /**
+   * Applies an update and returns all peers. Returns undefined if the update only checks the version, or if an earlier
+   * one was missed.
+   */
   apply({ update }: PeersUpdate, context: Pick<Context<never>, "send">): readonly DesiredPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
     if (previous === undefined) return undefined

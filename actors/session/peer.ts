@@ -40,7 +40,7 @@ export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
     rejected: emptyRejectionCounts(),
   }),
   receive: (state, message, context) => report(handle(state, message, context), context),
-  /** If the actor ends without `close`, it will be restarted. The connection closes without a NOTIFICATION. */
+  /** Closes all connections without a NOTIFICATION. An actor that ends without `close` will be restarted. */
   stop(state) {
     for (const connection of state.open.values()) connection.destroy()
   },
@@ -200,7 +200,7 @@ function onListenerStatus(state: PeerState, error: string | undefined): PeerStat
   return rest
 }
 
-/** Sends a report if something in it has changed. */
+/** Sends the session's report to the parent if something in it has changed. */
 function report(state: PeerState, context: PeerContext): PeerState {
   const { desired, reported, config } = state
   if (desired === undefined) return state

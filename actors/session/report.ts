@@ -36,7 +36,7 @@ interface ReportInput {
   readonly opens: OpenCapabilities
   readonly importing?: RouteImportState
   readonly rejected: RejectionCounts
-  /** Both ends of the session's connection. */
+  /** The local end of the session's connection. */
   readonly local?: Endpoint | undefined
   readonly remote?: Endpoint | undefined
 }
@@ -80,7 +80,10 @@ function importedIn(
   return settings === undefined ? {} : { imported: buildImportReport(settings, importing, rejected) }
 }
 
-/** An OPEN can hold two thousand capabilities. Real routers send fewer than twenty. */
+/**
+ * The maximum number of capabilities in a report. An OPEN can hold two thousand, but real routers send fewer than
+ * twenty.
+ */
 const maxCapabilities = 64
 
 export const listCapabilities = ({ capabilities }: Open): readonly CapabilityReport[] =>

@@ -11,29 +11,35 @@ interface Dispute {
   dueMs: number
   defendedMs: number
   reportedMs: number
-  /** Announcements against other members. */
+  /** The number of announcements with which this node has defended the address against other members. */
   defences: number
 }
 
-/** A member's claim may be explained by an update, such as a drain, that reaches this node a moment later. */
+/**
+ * The delay before a member's claim is handled. An update that explains it, such as a drain, may reach this node a
+ * moment later.
+ */
 const graceMs = 150
-/** Two members that both defend an address do so at most this often, and stop after `maxDefences`. */
+/** The minimum time between two defences of an address against another member. They stop after `maxDefences`. */
 const minDefenceIntervalMs = 500
 const maxDefences = 16
-/** With the policy `cease`, this node answers again once the other host has been silent for this long. */
+/** The time for which a conflicting host must be silent before this node answers again, with the policy `cease`. */
 const ceaseMs = 60_000
 const lookupValidMs = 60_000
 
-/** Handles ARP and NDP claims. They never show that a node is alive, but clients follow the last one. */
+/**
+ * Handles ARP and NDP packets in which other hosts claim an address. Such claims never show that a node is alive, but
+ * clients follow the last one.
+ */
 export class ConflictHandler {
   dueMs = Infinity
   readonly #context: SegmentContext
   readonly #detector: FailureDetector
   readonly #ownership: AddressOwnership
   readonly #disputes = new Map<Ip, Dispute>()
-  /** MACs of members that publish none, by node address. */
+  /** The ARP or NDP lookups for members that publish no MACs, by node address. */
   readonly #lookups = new Map<Ip, { readonly name: string; readonly sentMs: number; mac?: string }>()
-  /** Member names by MAC. Built on demand. */
+  /** A cache of member names by MAC, built on demand. */
   #names: Map<string, string> | undefined
 
   constructor(context: SegmentContext, detector: FailureDetector, ownership: AddressOwnership) {
@@ -42,7 +48,7 @@ export class ConflictHandler {
     this.#ownership = ownership
   }
 
-  /** Must be called when the members change. */
+  /** Clears the cache of member names by MAC. Call it when the members change. */
   invalidate(): void {
     this.#names = undefined
     for (const [ip, { name }] of this.#lookups)
@@ -121,7 +127,7 @@ export class ConflictHandler {
     dispute.dueMs = nowMs + (this.#ownership.stateOf(ip) === "ceased" ? ceaseMs : defendIntervalMs)
   }
 
-  /** Another member has announced an address that this node keeps, so this node announces it again. */
+  /** Announces an address again that this node keeps and another member has announced. */
   #onContest(dispute: Dispute, { ip, mac }: AddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
     // Without heartbeats between the two nodes, the better candidate announces last.
@@ -142,7 +148,7 @@ export class ConflictHandler {
     host.report({ kind: "split-brain", ip, node: by, mac })
   }
 
-  /** A host outside the cluster uses the address (RFC 5227 §2.4). */
+  /** Handles a host outside the cluster that uses the address (RFC 5227 §2.4). */
   #onConflict(dispute: Dispute, { ip, mac }: AddressClaim, nowMs: number): void {
     const { host, counts, config } = this.#context
     counts.conflicts++

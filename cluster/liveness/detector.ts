@@ -12,7 +12,10 @@ import {
 } from "./settings.ts"
 import type { SegmentMember, SegmentContext } from "./state.ts"
 
-/** The layer above the detector. It learns of failures, and its address queries travel in pings and acks. */
+/**
+ * The callbacks of a `FailureDetector`. The listener learns of failures, and its address queries travel in pings and
+ * acks.
+ */
 export interface FailureDetectorListener {
   /** Returns true if this node's addresses depend on the peer. */
   dependsOn(name: string): boolean
@@ -22,39 +25,42 @@ export interface FailureDetectorListener {
   queriedPeers(): Iterable<string>
   pingPayload(name: string): Heartbeat["addresses"]
   ackPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
-  /** Called for fresh acks only. */
+  /** Called for each ack that answers a recent ping. */
   onAck(ack: Heartbeat): void
-  /** The peer has appeared, failed or recovered. */
+  /** Called when a peer has appeared, failed or recovered. */
   onPeerChange(peer: MonitoredPeer): void
-  /** This node was isolated or declared down, so clients may have been sent elsewhere. */
+  /** Called after this node was isolated or declared down, when clients may have been sent elsewhere. */
   onRejoin(): void
 }
 
 export interface FailureDetectorOptions {
   /** A random 32-bit number that ties acks to this instance. */
   readonly session: number
-  /** Wall clock minus monotonic clock. All nodes ping at the same moments, so that each wakes up once per interval. */
+  /**
+   * The wall clock minus the monotonic clock. With it, all nodes ping at the same moments, so that each wakes up once
+   * per interval.
+   */
   readonly clockOffsetMs: number
 }
 
-/** Older acks prove nothing, and older requests for a confirmation are dropped. */
+/** The maximum age of an ack, and of a request to confirm a failure. Older ones are ignored. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class FailureDetector {
   readonly peers = new Map<string, MonitoredPeer>()
-  /** Until then, this node answers no pings, so that the others replace it. */
+  /** The time until which this node answers no pings, so that the others replace it. */
   mutedUntilMs = 0
   readonly #context: SegmentContext
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
   readonly #outbox: HeartbeatOutbox
-  /** Peers to ping, oldest first, when the outbox has a frame to spare. */
+  /** The peers to ping, oldest first, when the rate limit leaves a frame to spare. */
   readonly #deferred = new Set<MonitoredPeer>()
   /** Peers with an unanswered ping that are not down yet. */
   readonly #suspects = new Set<MonitoredPeer>()
-  /** Peers that have been seen and are not down, by name, starting after this node. */
+  /** The peers that have been seen and are not down, in name order, starting after this node. */
   #ring: MonitoredPeer[] = []
   /** The peers that this node monitors. */
   #subjects: readonly MonitoredPeer[] = []
@@ -81,7 +87,7 @@ export class FailureDetector {
     return dueMs
   }
 
-  /** The nearest of this node's monitors. */
+  /** The name of the nearest peer that monitors this node. */
   get firstMonitor(): string | undefined {
     return this.#ring.at(-1)?.name
   }
@@ -91,7 +97,10 @@ export class FailureDetector {
     return this.#subjects.filter((peer) => peer.isResponsive).map(({ name }) => name)
   }
 
-  /** Returns true if heartbeats work on this segment, and the member either answers them or sends nothing at all. */
+  /**
+   * Returns true if heartbeats can decide about the member: they work on this segment, and it either answers them or
+   * sends nothing at all.
+   */
   covers(name: string): boolean {
     const peer = this.peers.get(name)
     const cannotReceive = peer?.cause !== undefined && this.#context.host.nowMs() - peer.lastSeenMs < maxAgeMs
@@ -176,7 +185,7 @@ export class FailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
-    // If all subjects have failed at once, a monitor has to confirm it.
+    // If all peers that this node monitors have failed at once, one of its own monitors has to confirm it.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -200,7 +209,7 @@ export class FailureDetector {
       if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
-  /** Hellos back off until all nodes of a segment together send at most ten a second. */
+  /** Broadcasts a hello. Hellos back off until all nodes of a segment together send at most ten a second. */
   #hello(nowMs: number): void {
     this.#send("hello", undefined, {})
     const hasFailures = this.#ring.length < this.peers.size
@@ -219,7 +228,10 @@ export class FailureDetector {
     this.#pingDeferred()
   }
 
-  /** Retries go first, so that the search for many peers after a start delays no verdict. */
+  /**
+   * Sends deferred pings while the rate limit has frames to spare. Retries go first, so that the search for many peers
+   * after a start delays no verdict.
+   */
   #pingDeferred(): void {
     while (this.#deferred.size > 0 && this.#context.host.nowMs() >= this.#outbox.spareMs) {
       const [oldest] = this.#deferred
@@ -314,7 +326,7 @@ export class FailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Later candidates get their confirmation from their own subjects, which spares the monitors.
+    // Later candidates get their confirmation from the peers that they monitor, which spares the suspect's monitors.
     else if (this.#listener.isNextAfter(peer.name))
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorsPerNode)
   }
@@ -416,14 +428,20 @@ export class FailureDetector {
     return this.#subjects.includes(peer) || this.#listener.dependsOn(peer.name)
   }
 
-  /** The round trip of a peer that is not monitored is estimated from the subjects. */
+  /**
+   * Returns the ack timeout of a peer. If this node does not monitor the peer, it is estimated from the peers that it
+   * does monitor.
+   */
   #timeoutMs(peer: MonitoredPeer): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return heartbeatIntervalMs
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
   }
 
-  /** Returns undefined for a name that is neither a member nor a known peer, so the map stays bounded. */
+  /**
+   * Returns the state of a peer, and creates it if necessary. Returns undefined for a name that is neither a member nor
+   * a known peer, so the map stays bounded.
+   */
   #peer(name: string): MonitoredPeer | undefined {
     const { config, members } = this.#context
     if (!this.peers.has(name) && config.liveness && members.has(name)) this.peers.set(name, new MonitoredPeer(name))

@@ -18,7 +18,7 @@ const maxQueued = 1024
 export class HeartbeatOutbox {
   readonly #host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
-  /** The time at which the bucket was empty, or will be. It starts empty, so that restarts add no tokens. */
+  /** The time at which the token bucket was empty, or will be. It starts empty, so that restarts add no tokens. */
   #emptyMs: number
 
   constructor(host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">) {
@@ -31,7 +31,10 @@ export class HeartbeatOutbox {
     return this.#queues.high.size + this.#queues.normal.size === 0 ? Infinity : this.#emptyMs + frameIntervalMs
   }
 
-  /** When the bucket is almost full. From then on, an optional message delays neither heartbeats nor their retries. */
+  /**
+   * The time at which the token bucket is almost full. From then on, an optional message delays neither heartbeats nor
+   * their retries.
+   */
   get spareMs(): number {
     return this.#emptyMs + (burstFrames - 1) * frameIntervalMs
   }

@@ -11,12 +11,12 @@ import type { PeerFailure, MonitoredPeer } from "./peer.ts"
 import { defendIntervalMs, gossipDelayMs, handOverTimeoutMs, minMissedPings } from "./settings.ts"
 import type { AnswerOverrides, SegmentContext, RankedAddress } from "./state.ts"
 
-/** State of an address that this node answers for or is entitled to. A plain standby address has none. */
+/** The state of an address that this node answers for or is entitled to. A plain standby address has none. */
 type Entry =
   | Active
-  /** Left to `holder` for as long as its acks say that it answers. */
+  /** This node leaves the address to `holder` for as long as that node's acks say that it answers. */
   | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
-  /** Given up because of an address conflict. */
+  /** This node has given up the address because of an address conflict. */
   | { readonly state: "ceased" }
   | HandOver
 
@@ -30,25 +30,31 @@ interface Active {
 interface HandOver {
   readonly state: "handing-over"
   readonly sinceMs: number
-  /** Set if the address had been taken over. Its return is reported as a yield. */
+  /**
+   * The node to which a taken-over address returns. That return is reported as a yield. Undefined for other hand-overs.
+   */
   readonly returnsTo: string | undefined
   endMs: number
   successor?: { readonly to?: string; readonly mac: string; readonly afterMs: number }
 }
 
-/** A hand-over continues this long after the new owner has started, for requests that are under way. */
+/** The time for which a hand-over continues after the new owner has started, for requests that are under way. */
 const overlapMs = 50
-/** An announcement that began less than this time ago will still be repeated. */
+/**
+ * The time for which a burst of announcements counts as running. A burst that began within it will still be repeated.
+ */
 const burstMs = 3000
 /** Delay of the second announcement when an address is reclaimed. */
 const repeatMs = 200
 
 const isActive = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
 
-/** Decides which addresses this node answers for on one segment, from the election and the detector's verdicts. */
+/**
+ * Decides which addresses this node answers for on one segment, from the election and the failure detector's verdicts.
+ */
 export class AddressOwnership {
   readonly table = new Map<Ip, RankedAddress>()
-  /** Addresses to compare with each peer. */
+  /** The addresses about which to ask each peer whether it answers for them, by peer name. */
   readonly queries = new Map<string, Set<Ip>>()
   /** When the next hand-over ends or the next announcement is repeated. */
   dueMs = Infinity
@@ -137,7 +143,10 @@ export class AddressOwnership {
     else if (!isKept) this.#release(ip, watched.role, entry, undefined)
   }
 
-  /** A peer that appears or recovers may have answered for this node's addresses in the meantime. */
+  /**
+   * Handles a peer that has appeared, failed or recovered. It may have answered for this node's addresses in the
+   * meantime.
+   */
   onPeerChange({ name }: MonitoredPeer): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
     for (const ip of this.announced()) if (this.#precedence(ip, name) !== "first") this.query(name, ip)
@@ -308,7 +317,7 @@ export class AddressOwnership {
     host.report({ kind: "taken-over", ip, from, cause, reasons })
   }
 
-  /** Make before break: this node stops announcing, and answers until the new owner does. */
+  /** Releases an address without a gap. This node stops announcing it, but answers until the new owner does. */
   #release(ip: Ip, role: "standby" | "handing-over", entry: Entry | undefined, to: string | undefined): void {
     if (entry === undefined) return
     const mac = to === undefined ? undefined : this.#detector.peers.get(to)?.mac
@@ -325,7 +334,10 @@ export class AddressOwnership {
     if (to !== undefined) this.query(to, ip)
   }
 
-  /** Both nodes answer, and the one with the lower precedence yields. Returns true if this node has to ask again. */
+  /**
+   * Resolves a conflict in which this node and a peer both answer: the one with the lower precedence yields. Returns
+   * true if this node has to ask again.
+   */
   #contest(
     ip: Ip,
     entry: Active,

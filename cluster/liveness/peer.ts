@@ -5,10 +5,10 @@ import { minTimeoutMs } from "./settings.ts"
 export interface PeerSuspicion {
   readonly sinceMs: number
   pings: number
-  /** When to retry or judge next. */
+  /** The time of the next retry or evaluation of the evidence. */
   dueMs: number
   port?: "accepts" | "refused"
-  /** This node's own verdict. */
+  /** The cause of the failure according to this node's own evidence. Absent until that evidence is sufficient. */
   cause?: FailureCause
   /** When this node last tested its own link, for lack of a confirmation. */
   linkTestMs?: number
@@ -31,28 +31,33 @@ const roundTripSamples = 8
 /** The failure detector's state for one other speaker on one segment. */
 export class MonitoredPeer {
   readonly name: string
-  /** Undefined until a heartbeat of the peer has been seen. */
+  /** The peer's MAC. Undefined until one of its heartbeats has been seen. */
   mac: string | undefined
   /** When any heartbeat of the peer last arrived. This shows that they are not filtered, but not that it is alive. */
   lastSeenMs = -Infinity
-  /** When its last hello arrived. */
+  /** When the peer's last hello arrived. */
   helloMs = -Infinity
-  /** When this node last pinged it. */
+  /** When this node last pinged the peer. */
   pingedMs = -Infinity
   /** Send time of the newest ping that the peer has acknowledged. */
   ackedMs = -Infinity
-  /** Pings since the last ack. Unlike a suspicion, this count survives an outage of this node. */
+  /** The number of pings since the last ack. Unlike a suspicion, this count survives an outage of this node. */
   unansweredPings = 0
   /** When another node last asked this one to confirm the peer's failure. */
   queriedMs = -Infinity
   suspicion: PeerSuspicion | undefined
   failure: PeerFailure | undefined
-  /** The peer announces addresses although its heartbeats do not arrive, so gossip alone decides about it. */
+  /** True if the peer announces addresses although its heartbeats do not arrive. Gossip alone then decides about it. */
   isFiltered = false
-  /** Its gossip port has accepted a connection, so a refusal or a timeout is evidence. */
+  /**
+   * True if the peer's gossip port has accepted a connection, so that a refusal or a timeout is evidence of a failure.
+   */
   isPortOpen = false
   nextPortProbeMs = 0
-  /** How often this node has declared the peer down, and the reverse, modulo 256. */
+  /**
+   * How often this node has declared the peer down, modulo 256. `remoteDownCount` is how often the peer has declared
+   * this node down.
+   */
   downCount = 0
   remoteDownCount = 0
   readonly #roundTripsMs: number[] = []

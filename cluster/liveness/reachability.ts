@@ -11,7 +11,7 @@ export interface ReachabilityResult {
   readonly responsive: ReadonlySet<string>
 }
 
-/** An address is reported after this many unanswered requests, over at least `reportAfterMs`. */
+/** The number of unanswered requests after which an address is reported. They must span at least `reportAfterMs`. */
 const minMisses = 4
 const reportAfterMs = 20_000
 const maxUnanswered = 1024
@@ -25,7 +25,7 @@ export class ReachabilityChecker {
   readonly #ownership: AddressOwnership
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /** The node that this node checks. */
+  /** The node whose addresses this node checks, and the counts of its requests. */
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
@@ -49,7 +49,7 @@ export class ReachabilityChecker {
     }
   }
 
-  /** Returns the next address of this node to be checked, if a check is due. */
+  /** Returns the next address that this node asks its monitor to check, if a check is due. */
   nextSample(): Ip | undefined {
     const { host } = this.#context
     if (host.nowMs() < this.#nextSampleMs) return undefined
@@ -75,7 +75,7 @@ export class ReachabilityChecker {
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
-    // The subject may no longer have the address.
+    // The checked node may no longer have the address.
     if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
     this.#unanswered.delete(ip)
     if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)

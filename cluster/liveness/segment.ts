@@ -49,7 +49,7 @@ export class SegmentLiveness {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /** The addresses for which this node deviates from the election. Each call copies the sets. */
+  /** The addresses for which this node deviates from the election. Each read copies the sets. */
   get answering(): AnswerOverrides {
     return this.#ownership.answering
   }
@@ -152,7 +152,10 @@ export class SegmentLiveness {
   }
 }
 
-/** All interfaces of a node get the same array, and share its index. */
+/**
+ * A cache of the members by name, for each member array. All interfaces of a node get the same array, and share the
+ * index.
+ */
 const indexes = new WeakMap<SegmentConfig["members"], SegmentContext["members"]>()
 
 function indexByName(members: SegmentConfig["members"]): SegmentContext["members"] {

@@ -1,6 +1,8 @@
-/** Number of monitors of each node on a segment. */
+/** The number of nodes that monitor each node on a segment. */
 export const monitorsPerNode = 3
-/** Time between two pings from a monitor. Three pings and three acks per interval make 48 frames a second. */
+/**
+ * The time between two pings from a monitoring node. Three pings and three acks per interval make 48 frames a second.
+ */
 export const heartbeatIntervalMs = 125
 /** Rate and size of the token bucket for heartbeat frames. Their sum is the most that a node sends in any second. */
 export const framesPerSecond = 57
@@ -9,11 +11,14 @@ export const burstFrames = 12
 export const minTimeoutMs = 15
 /** Number of unanswered pings that any timeout verdict requires. */
 export const minMissedPings = 6
-/** Additional wait for a node whose kernel may still run. A pause of 300 ms can end 65 ms late on a busy machine. */
+/**
+ * The additional wait before a silent node whose kernel may still run counts as failed. A pause of 300 ms can end 65 ms
+ * late on a busy machine.
+ */
 export const pauseToleranceMs = 310
-/** Additional wait for a node that has never been seen on the segment. */
+/** The additional wait before a silent node that has never been seen on the segment counts as failed. */
 export const peerDiscoveryMs = 600
-/** A timer that fires later than this shows that this node was paused itself. */
+/** The maximum lateness of a timer. One that fires later shows that this node was paused itself. */
 export const maxTimerLagMs = 100
 /** Maximum duration of a hand-over, by this node's new role. A better candidate that has just started needs longer. */
 export const handOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const

@@ -8,7 +8,10 @@ export interface SilenceEvidence {
   readonly silentMs: number
   /** Ack timeout for this peer. */
   readonly timeoutMs: number
-  /** Result of connecting to its gossip port. `unknown` unless the port accepted a connection before the silence. */
+  /**
+   * The result of connecting to the peer's gossip port. It is `unknown` unless the port accepted a connection before
+   * the silence.
+   */
   readonly port: "unknown" | "no-answer" | "accepts" | "refused"
   /** Whether the peer has ever been seen on this segment. */
   readonly wasSeen: boolean
@@ -42,5 +45,5 @@ const causes: Readonly<Record<FailureCause, string>> = {
   released: "it no longer answers for the address",
 }
 
-/** Returns a clause about the replaced node, for Events and the history. */
+/** Describes why the replaced node failed, as a clause for Events and the history. */
 export const describeCause = (cause: FailureCause): string => causes[cause]

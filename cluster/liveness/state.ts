@@ -6,37 +6,49 @@ export interface SegmentConfig {
   readonly self: string
   /** MAC of this node's interface on the segment. */
   readonly mac: string
-  /** Compared by identity: a new array re-evaluates every address. */
+  /** The other speakers. The array is compared by identity: a new one re-evaluates every address. */
   readonly members: readonly SegmentMember[]
   readonly addresses: readonly RankedAddress[]
-  /** If false, gossip alone decides. Hand-overs and conflict detection still work. */
+  /**
+   * Enables failure detection by heartbeats. If false, gossip alone decides, but hand-overs and conflict detection
+   * still work.
+   */
   readonly liveness: boolean
-  /** Reaction to an address conflict: RFC 5227 §2.4 (c) or (b). */
+  /**
+   * The reaction to an address conflict (RFC 5227 §2.4): `defend` the address indefinitely, or `cease` to use it at the
+   * second conflict.
+   */
   readonly conflictPolicy: "defend" | "cease"
 }
 
 /** Another speaker, as gossip knows it. */
 export interface SegmentMember {
   readonly name: string
-  /** Address and port of its gossip listener. */
+  /** The address of the member's gossip listener. */
   readonly address: Ip
   readonly port: number
-  /** MACs from its node meta. Empty if unknown, as for MetalLB's speakers. */
+  /** The MACs from the member's gossip metadata. Empty if unknown, as for MetalLB's speakers. */
   readonly macs: readonly string[]
-  /** Gossip's verdict. A member that gossip has forgotten counts as dead. */
+  /** The member's state in gossip. A member that gossip has forgotten counts as dead. */
   readonly state: "alive" | "dead" | "left"
 }
 
 /** This node's place in the election for one address. */
 export interface RankedAddress {
   readonly ip: Ip
-  /** `own`: this node is elected. `standby`: it is a later candidate. `handing-over`: it is no longer a candidate. */
+  /**
+   * This node's role: `own` if it is elected, `standby` if it is a later candidate, and `handing-over` if it is no
+   * longer a candidate.
+   */
   readonly role: "own" | "standby" | "handing-over"
   /** Nodes that outrank this one, best first, alive or not. */
   readonly ahead: readonly string[]
-  /** Nodes of `ahead` that announce the address only on interfaces with other names. */
+  /** The nodes of `ahead` that announce the address only on interfaces with other names than this one. */
   readonly elsewhere?: readonly string[]
-  /** Nodes that outrank this one unless a `sticky` claim or a drain, which travel by gossip, is counted. */
+  /**
+   * The nodes that would outrank this one without `sticky` claims and drains. Those travel by gossip, so other nodes
+   * may not know them yet.
+   */
   readonly aheadWithStaleGossip?: readonly string[]
 }
 
@@ -58,7 +70,10 @@ export interface SegmentEnvironment {
   probePort(member: SegmentMember): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all. `limited`: try again later. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
-  /** Requests `nodeAddress` and recently seen neighbours. Any reply advances `receivedMs`. */
+  /**
+   * Tests this node's link with ARP or NDP requests for `nodeAddress` and recently seen neighbours. Any reply advances
+   * `receivedMs`.
+   */
   testLink(nodeAddress: Ip): void
   /** Returns when the last ARP or NDP packet arrived on the interface. */
   receivedMs(): number
@@ -82,26 +97,29 @@ export interface MonitoredNodes {
 
 /** Addresses for which this node deviates from the election. All sets are empty at rest. */
 export interface AnswerOverrides {
-  /** Answered here because all better candidates are down on this segment. */
+  /** The addresses that this node answers for because all better candidates are down on this segment. */
   readonly taken: ReadonlySet<Ip>
-  /** Not answered here, although this node is elected. */
+  /** The addresses that this node does not answer for, although it is elected. */
   readonly yielded: ReadonlySet<Ip>
-  /** Answered, but not announced, until the new owner has started. Absent if empty. */
+  /**
+   * The addresses that this node answers for, but does not announce, until their new owner has started. Absent if
+   * empty.
+   */
   readonly handingOver?: ReadonlySet<Ip>
 }
 
-/** Counters for the metrics. */
+/** The counters of failure detection, for the metrics. */
 export interface LivenessCounts {
   readonly takeovers: Readonly<Partial<Record<FailureCause, number>>>
-  /** Addresses given up to a better candidate. */
+  /** The number of addresses that this node gave up to a better candidate. */
   readonly yields: number
-  /** Claims by other members for an address that this node keeps. */
+  /** The number of claims by other members for an address that this node keeps. */
   readonly contests: number
-  /** Claims by hosts outside the cluster. */
+  /** The number of claims by hosts outside the cluster. */
   readonly conflicts: number
   readonly splits: number
   readonly pauses: number
-  /** Heartbeat pings. */
+  /** The number of heartbeat pings sent. */
   readonly probesSent: number
   readonly probesMissed: number
 }
@@ -125,14 +143,14 @@ export const noLivenessCounts: LivenessCounts = {
   probesMissed: 0,
 }
 
-/** An event for logs, Events and the history. */
+/** A take-over, yield, hand-over or conflict, for logs, Kubernetes Events and the history. */
 export type LivenessEvent =
   | {
       readonly kind: "taken-over"
       readonly ip: Ip
       readonly from: string
       readonly cause: FailureCause
-      /** The evidence, as short statements. */
+      /** The evidence for the failure, as short statements. */
       readonly reasons: readonly string[]
     }
   | { readonly kind: "yielded"; readonly ip: Ip; readonly to: string; readonly mac: string }

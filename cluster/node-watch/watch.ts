@@ -7,7 +7,7 @@ export interface NodeWatchSchedule {
   readonly others: readonly string[]
   /** When each node last answered. Silence counts only after a first answer, because a firewall may drop all probes. */
   readonly answeredMs: ReadonlyMap<string, number>
-  /** The nodes that failed a thorough round, and since when. */
+  /** The nodes that did not answer a thorough round of probes, and since when. */
   readonly silentSinceMs: ReadonlyMap<string, number>
   readonly probedAllMs: number
   /** The nodes that answer layer 2 heartbeats. They are probed rarely. */
@@ -17,7 +17,7 @@ export interface NodeWatchSchedule {
 /** The next round of probes. */
 export interface ProbeRound {
   readonly nodes: readonly string[]
-  /** Probe twice, on several ports, and through other speakers. */
+  /** If true, each node is probed twice, on several ports, and through other speakers. */
   readonly isThorough: boolean
   readonly inMs: number
 }
@@ -30,36 +30,39 @@ export interface ProbeRoundResult {
   readonly nowMs: number
 }
 
-/** The result of a thorough round, for the controller. */
+/** The result of a thorough round of probes, as reported to the controller. */
 export interface NodeSilence {
   /** Duration of the silence by node. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
-  /** The nodes that answered at the same time. */
+  /** The nodes that answered in the same round of probes. */
   readonly answered: readonly string[]
 }
 
 /** Timeout of one round of probes. */
 export const nodeProbeTimeoutMs = 250
-/** Number of monitors of each node. Two of them can agree while one restarts. */
+/**
+ * The number of nodes that each speaker probes routinely. Each node thus has three monitors, and two can agree while
+ * one restarts.
+ */
 const watchedNodes = 3
-/** Maximum size of a round. This sample is enough to recognise a partition. */
+/** The maximum number of nodes in a round of probes. This sample is enough to recognise a partition. */
 const maxProbed = 32
-/** Limits routine probes to four a second. */
+/** The time between routine rounds, per probed node. It limits routine probes to four a second. */
 const perNodeMs = 250
 /** Probe interval for a node that answers heartbeats. */
 const withHeartbeatsEveryMs = 5_000
 const whileSilentMs = 1_000
 /**
- * After a node goes silent, rounds repeat quickly for as long as an etcd election can delay reports. The controller accepts a
- * late report only when it is repeated.
+ * The duration and pause of the quick rounds after a node goes silent. They last as long as an etcd election can delay
+ * reports, because the controller accepts a late report only when it is repeated.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
-/** Kubernetes has noticed the failure by then, so probing slows down. */
+/** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
 const rarelyMs = 15_000
-/** Interval of full rounds, which include nodes that have never answered. */
+/** The interval of full rounds of probes, which include nodes that have never answered. */
 const allEveryMs = 60_000
-/** A round that ends this late is discarded, because this process was paused. */
+/** The maximum lateness of a round of probes. One that ends later is discarded, because this process was paused. */
 const heldUpMs = 100
 
 /** The state before any node is known. */

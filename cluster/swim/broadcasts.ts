@@ -6,16 +6,19 @@ export interface Broadcast {
   readonly key: string
   readonly bytes: Uint8Array
   readonly transmits: number
-  /** Increases with each queued broadcast. */
+  /** The position of the broadcast in the order of queueing. */
   readonly order: number
-  /** This node's leave message. The leave completes when it has been sent. */
+  /** True for this node's leave message. The leave completes when it has been sent. */
   readonly isLeave: boolean
   /** True if the message declares another node suspect or dead. */
   readonly isAccusation: boolean
 }
 
 const LENGTH_BYTES = 2
-/** One of a compound's 255 parts is the message on which the gossip is piggybacked. */
+/**
+ * The maximum number of broadcasts in a compound message. One of its 255 parts is the message on which they are
+ * piggybacked.
+ */
 const MAX_PARTS = memberlistLimits.compoundParts - 1
 
 export interface BroadcastBatch {

@@ -9,10 +9,10 @@ import type { IncarnationBudget, SwimNode, SwimState } from "./state.ts"
 export const maxIncarnation = 0xffff_0000
 /** The highest incarnation accepted for a new node, or for this node after a restart. */
 const halfWay = 0x8000_0000
-/** The accepted growth rate. At this rate, half of the counter lasts eight months. */
+/** The accepted growth of a node's incarnation per second. At this rate, half of the counter lasts eight months. */
 const perSecond = 100
 const burst = 1000
-/** Headroom that ensures other members accept this node's refutation. */
+/** The number of incarnations that this node keeps as headroom, so that other members accept its refutation. */
 const reserve = 500
 
 const stepsNow = ({ incarnationBudget }: SwimNode, nowMs: number): number =>

@@ -206,5 +206,8 @@ function replyTo({ sourceAddr, sourcePort }: Ping | IndirectPing, from: GossipEn
 }
 
 const highestProtocol = (node: SwimNode): number => node.vsn[1] ?? 0
-/** Packets to a node that understands protocol version 5 carry a checksum, where memberlist would send one. */
+/**
+ * Returns true if the node understands protocol version 5. Packets to it then carry a checksum where memberlist would
+ * send one.
+ */
 export const supportsChecksum = (node: SwimNode): boolean => highestProtocol(node) >= 5

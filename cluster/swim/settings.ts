@@ -7,7 +7,10 @@ export interface SwimSettings {
   /** Number of members that relay an indirect ping. */
   readonly indirectChecks: number
   readonly disableTcpPings: boolean
-  /** Suspicion lasts suspicionMult · max(1, log₁₀ N) · probeInterval, or up to suspicionMaxTimeoutMult times that. */
+  /**
+   * The multiplier of the suspicion timeout. A suspicion lasts suspicionMult · max(1, log₁₀ N) · probeInterval for N
+   * nodes, or up to suspicionMaxTimeoutMult times that.
+   */
   readonly suspicionMult: number
   readonly suspicionMaxTimeoutMult: number
   /** The exclusive upper bound of the health score. A probe takes (score + 1) intervals. */
@@ -16,7 +19,7 @@ export interface SwimSettings {
   readonly gossipNodes: number
   /** How long dead nodes still receive gossip. They are reaped afterwards. */
   readonly gossipToTheDeadMs: number
-  /** A message is sent retransmitMult · ⌈log₁₀(N + 1)⌉ times. */
+  /** The multiplier for retransmissions. A broadcast is sent retransmitMult · ⌈log₁₀(N + 1)⌉ times for N nodes. */
   readonly retransmitMult: number
   /** The interval of periodic push/pulls. 0 disables them. */
   readonly pushPullIntervalMs: number
@@ -24,9 +27,9 @@ export interface SwimSettings {
   /** The target size of outgoing packets. */
   readonly udpBufferBytes: number
   readonly enableCompression: boolean
-  /** Rejects unencrypted messages if a key is set. */
+  /** If true, unencrypted messages are rejected while a key is set. */
   readonly gossipVerifyIncoming: boolean
-  /** Encrypts outgoing messages if a key is set. */
+  /** If true, outgoing messages are encrypted while a key is set. */
   readonly gossipVerifyOutgoing: boolean
 }
 

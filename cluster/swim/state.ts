@@ -40,7 +40,10 @@ export interface SwimSuspicion {
   readonly minMs: number
   readonly maxMs: number
   readonly dueMs: number
-  /** The number of confirmations that reduce the timeout to its minimum. With 0, the timeout is the minimum from the start. */
+  /**
+   * The number of confirmations that reduce the suspicion timeout to its minimum. With 0, it is the minimum from the
+   * start.
+   */
   readonly k: number
   /** The member that raised the suspicion, then those that confirmed it. */
   readonly accusers: readonly string[]
@@ -108,7 +111,7 @@ export interface SwimState extends SwimConfig {
   readonly queued: number
   /** When queued broadcasts are sent next. */
   readonly nextGossipMs: number
-  /** The gossip timer is running. It stops while the queue is empty. */
+  /** True while the gossip timer runs. It stops while the broadcast queue is empty. */
   readonly isGossiping: boolean
   readonly probe: PendingProbe | undefined
   readonly nextProbeMs: number
@@ -178,7 +181,7 @@ export type SwimEffect =
     }
   | { readonly kind: "answer"; readonly exchange: string; readonly message: StreamMessage }
   | { readonly kind: "close"; readonly exchange: string }
-  /** Replaces a timer of the same name. */
+  /** Sets a timer, and replaces one of the same name. */
   | { readonly kind: "set-timer"; readonly timer: string; readonly afterMs: number }
   | { readonly kind: "cancel-timer"; readonly timer: string }
   | { readonly kind: "member-event"; readonly event: "join" | "leave" | "update" | "conflict"; readonly node: SwimNode }

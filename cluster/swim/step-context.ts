@@ -139,7 +139,7 @@ export const nodeStateCodes = ["alive", "suspect", "dead", "left"] as const
 export const listPushPullNodes = (context: StepContext): PushPullNode[] =>
   [...context.draft.nodes.values()].map(entryOf)
 
-/** Caches the entry of each node, so that tables can be compared by identity. */
+/** A cache of each node's push/pull entry, so that tables can be compared by identity. */
 const entries = new WeakMap<SwimNode, PushPullNode>()
 function entryOf(node: SwimNode): PushPullNode {
   const { name, addr, port, meta, vsn, incarnation, state } = node

@@ -105,7 +105,7 @@ export function step(
   return [context.draft, context.effects]
 }
 
-/** Starts a push/pull with nodes that gossip shows to have returned from the dead. */
+/** Starts a push/pull with nodes that were considered dead and that gossip now shows to be alive. */
 function syncWithReturnedNodes(before: SwimState, context: StepContext): void {
   for (const effect of context.effects) {
     // Only the node itself can confirm such a high incarnation.

@@ -21,7 +21,7 @@ export function syncWith(context: StepContext, name: string): void {
   if (node && isMember(node) && name !== context.draft.name) exchangeTables(context, node)
 }
 
-/** About this many members start a push/pull with a returning node, regardless of the cluster's size. */
+/** The approximate number of members that start a push/pull with a returning node, regardless of the cluster's size. */
 const catchingUp = 8
 const catchUpEveryMs = 1000
 

@@ -6,7 +6,10 @@ import { takeNextSeqNo, pickRandom, sendWithGossip, setTimer, getPingSource, typ
 type EventOf<Kind extends SwimEvent["kind"]> = Extract<SwimEvent, { readonly kind: Kind }>
 type Target = Pick<SwimNode, "addr" | "port">
 
-/** A busy thread runs timers before it reads sockets. This last part of the timeout lets it read a pending ack. */
+/**
+ * The last part of a verification's timeout. It lets a busy thread, which runs timers before it reads sockets, read a
+ * pending ack.
+ */
 const readMs = 5
 
 /**

@@ -1,6 +1,9 @@
 import type { WitnessResponse, WitnessClaim } from "./messages.ts"
 
-/** Claims overlap briefly during a hand-over or after a node failure. An overlap of this length is a split brain. */
+/**
+ * The duration after which two overlapping claims count as a split brain. Claims overlap briefly during a hand-over or
+ * after a node failure.
+ */
 const splitAfterMs = 3000
 
 /** Returns the highest-ranking conflicting claim, or undefined if none has overlapped long enough. */

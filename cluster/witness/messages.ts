@@ -26,8 +26,8 @@ export interface Claimant {
 export interface WitnessRequest {
   readonly ip: string
   /**
-   * `claim`: this node announces the address, and `epoch` is that of its previous claim. `watch`: it only reads the claims of
-   * others.
+   * The operation on the address. With `claim`, this node announces the address, and `epoch` is that of its previous
+   * claim. With `watch`, it only reads the claims of others.
    */
   readonly operation:
     | { readonly kind: "claim"; readonly epoch?: number }
@@ -90,7 +90,7 @@ export interface WitnessConflict {
 }
 
 export interface WitnessCounts {
-  /** Number of failed exchanges. */
+  /** The number of failed exchanges with the witness. */
   readonly failures: number
   /** The number of detected split brains. */
   readonly splits: number

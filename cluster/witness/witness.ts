@@ -21,7 +21,7 @@ export interface WitnessConfig {
 
 /** The timing of exchanges with the witness, in milliseconds. */
 export interface WitnessSettings {
-  /** How often claims are renewed. */
+  /** How often this node renews its claims. */
   readonly everyMs: number
   /** How long a claim lasts without renewal. */
   readonly ttlMs: number

@@ -10,17 +10,17 @@ export type { NetworkConditions, NetworkControl, TrafficKind } from "./network.t
 export type { SimulatedInterface } from "./segment.ts"
 
 export interface HostOptions {
-  /** Default: `10.0.0.n` for the nth host. */
+  /** The host's IP addresses. Default: `10.0.0.n` for the nth host. */
   readonly addresses?: readonly string[]
-  /** Default: one `eth0` with all addresses, on the segment `lan`. */
+  /** The host's network interfaces. Default: one `eth0` with all addresses, on the segment `lan`. */
   readonly interfaces?: readonly SimulatedInterface[]
 }
 
 export interface SimulatorOptions {
   readonly network?: Partial<NetworkConditions>
-  /** Wall clock at the start, milliseconds since 1970. */
+  /** The wall clock at the start of the simulation, in Unix milliseconds. */
   readonly startMs?: number
-  /** The simulation throws after this many steps. Default: 20 million. */
+  /** The number of steps after which the simulation throws. Default: 20 million. */
   readonly maxSteps?: number
 }
 

@@ -14,9 +14,9 @@ export interface SimulatedHost {
   readonly addresses: readonly string[]
   process: SimulatedProcess
   nextPort: number
-  /** False after a power loss. It stays true if only the process has died. */
+  /** False after a power loss of the host. It stays true if only the process has died. */
   isPoweredOn: boolean
-  /** False while the whole machine is paused, and true if only the process is. */
+  /** False while the whole machine is paused. It stays true if only the process is paused. */
   isKernelRunning: boolean
 }
 

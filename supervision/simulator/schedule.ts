@@ -16,10 +16,13 @@ interface Task {
   run: (() => void) | undefined
 }
 
-/** Detects livelocks, which would otherwise appear as slow tests. */
+/** The default limit of steps in a simulation. It detects livelocks, which would otherwise appear as slow tests. */
 const stepLimit = 20_000_000
 const traceLimit = 200_000
-/** Steps are batched, because an event loop iteration costs more than most steps. Promises still settle after each step. */
+/**
+ * The number of steps per iteration of the event loop, which costs more than most steps. Promises still settle after
+ * each step.
+ */
 const stepsPerRound = 32
 
 /**
@@ -32,7 +35,7 @@ export class SimulationScheduler {
   nowMs = 0
   steps = 0
   readonly #runnable: Task[] = []
-  /** Sorted so that the earliest timer is last. */
+  /** The pending timers, sorted so that the earliest is last. */
   readonly #timers: Task[] = []
 
   readonly #maxSteps: number

@@ -9,8 +9,8 @@ export interface NeighbourPacket {
 
 export interface SwitchOptions {
   /**
-   * `suppression`: the switch answers requests from its table with the learned MAC, as in EVPN (RFC 9161).
-   * `proxy`: it answers with its own MAC and routes by its table (RFC 1027).
+   * How the switch itself answers requests from its table. With `suppression`, it gives the learned MAC, as in EVPN
+   * (RFC 9161). With `proxy`, it gives its own MAC and routes by its table (RFC 1027).
    */
   readonly answers?: "suppression" | "proxy"
   /** ARP and NDP packets per second that a port accepts, as with Dynamic ARP Inspection. */

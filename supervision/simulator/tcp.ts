@@ -3,7 +3,7 @@ import type { SimulatedProcess } from "./schedule.ts"
 import type { Endpoint, ListenHandlers, Network, NetworkError, TcpConnection, TcpHandlers } from "../environment.ts"
 
 const retryMs = 200
-/** A connection times out after retransmitting for this long. */
+/** The time for which a connection retransmits before it times out. */
 const giveUpMs = 60_000
 
 interface Listener {

@@ -15,7 +15,7 @@ import {
 import { type NeighborResolver, openNeighborResolver, findSourceAddress, type SentRequest } from "../resolver.ts"
 import { findLeaderAddress, selectProbeLinks } from "../segments.ts"
 
-/** Linux delays a proxy ARP reply to a broadcast by up to 800 ms (`proxy_delay`). */
+/** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
 const promptMs = 20
 const replyTimeoutMs = 400

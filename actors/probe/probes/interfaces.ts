@@ -11,10 +11,12 @@ import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess }
 import { findSourceAddress } from "../resolver.ts"
 
 const maxInterfaces = 32
-/** In IPVS mode a node has the addresses of all Services on one interface. */
+/**
+ * The maximum number of addresses reported per interface. In IPVS mode a node has the addresses of all Services on one.
+ */
 const maxAddresses = 32
 const maxNeighbours = 1_000
-/** Limits the neighbor entries that are read. A node with many Pods has many irrelevant ones. */
+/** The maximum number of neighbor entries that are read. A node with many Pods has many irrelevant ones. */
 const maxRead = 20_000
 
 /** Reads the settings and neighbor entries of the interfaces that may carry the Service's traffic. */

@@ -18,10 +18,10 @@ import {
 import { aggregateSources, pickSampleAddress } from "../sources.ts"
 
 const maxInterfaces = 8
-/** A node that imports routes by BGP may have 100,000. */
+/** The maximum number of routes that are read. A node that imports routes by BGP may have 100,000. */
 const maxRoutes = 500
 const maxSources = 100
-/** The sampling interval of the drop counter. */
+/** The time between two readings of the kernel's counter of packets that the reverse path filter dropped. */
 const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
