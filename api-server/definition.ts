@@ -15,7 +15,9 @@ export interface ResourceDefinition {
       readonly categories?: readonly string[]
     }
     readonly versions: readonly ServedDefinitionVersion[]
-    /** Stored but ignored. Conversions are passed to the server as functions. */
+    /**
+     * The CRD's conversion settings, which are stored but ignored. Conversions are passed to the server as functions.
+     */
     readonly conversion?: unknown
   }
 }

@@ -16,7 +16,7 @@ export class WatchHistory {
   readonly #undelivered: StoreEvent[] = []
   #delivering = false
   #events: StoreEvent[] = []
-  /** Events up to and including this revision are gone. */
+  /** The last compacted revision. Events up to and including it are no longer available. */
   #compacted = 0
 
   constructor(limit: number) {

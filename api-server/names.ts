@@ -37,7 +37,7 @@ export function validateObjectName(form: KindRules["names"], name: string, prefi
   return pattern.test(whole) ? undefined : message
 }
 
-// Without vowels and look-alike characters, generated names cannot spell words.
+// The characters of generated names. Without vowels and look-alike characters, they cannot spell words.
 const letters = "bcdfghjklmnpqrstvwxz2456789"
 
 /** Appends five random characters to `generateName`. The result has at most 63 characters. */

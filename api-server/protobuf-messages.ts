@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs"
 
 export interface ProtobufField {
-  /** The JSON name. Empty for an inlined message. */
+  /** The field's name in JSON. It is empty for an inlined message. */
   readonly name: string
-  /** A scalar, `map:` of a type, or the name of another message. */
+  /** The field's type: a scalar, `map:` followed by a type, or the name of another message. */
   readonly type: string
   readonly isRepeated: boolean
   /** True if the field is omitted from JSON when it is empty. */

@@ -12,7 +12,7 @@ export class KindRegistry {
   #kinds: readonly ServedKind[] = []
   #openApi: JsonObject | undefined
 
-  /** `conversions` by resource, e.g. `bgppeers.metallb.io`. */
+  /** Creates the registry. `conversions` is keyed by CRD name, such as `bgppeers.metallb.io`. */
   constructor(builtin: readonly ServedKind[], conversions: Readonly<Record<string, VersionConverter>>) {
     this.#builtin = builtin
     this.#conversions = conversions

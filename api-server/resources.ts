@@ -38,7 +38,7 @@ export interface RequestTarget {
   readonly manager: string
   readonly dryRun: boolean
   readonly fieldValidation: "Strict" | "Warn" | "Ignore"
-  /** Handlers append to this list, which becomes the `Warning` headers. */
+  /** The texts of the response's `Warning` headers. Handlers append to this list. */
   readonly warnings: string[]
 }
 
@@ -83,7 +83,7 @@ export class ResourceStore {
     return this.#insert(target, object, managed)
   }
 
-  /** Replaces or patches. `change` gets a copy of the present object in the request's version. */
+  /** Replaces or patches an object. `change` gets a copy of the current object in the request's version. */
   update(target: RequestTarget, change: ObjectMutation, options: { readonly replace: boolean }): ObjectWriteResult {
     const { kind } = target
     const stored = this.#store.get(toStoreKey(target))
@@ -101,7 +101,7 @@ export class ResourceStore {
     return { object: this.#replace(target, stored, old, withManagedFields(object, managedFields)), created: false }
   }
 
-  /** Server-side apply: creates, or merges by field ownership. */
+  /** Performs a server-side apply: creates the object, or merges it by field ownership. */
   apply(target: RequestTarget, body: unknown, force: boolean): ObjectWriteResult {
     const { kind } = target
     if (target.manager === "") {

@@ -30,7 +30,7 @@ export interface EmbeddedApiOptions {
   /** A JSON file in which the objects are saved across restarts. */
   readonly persistTo?: string
   readonly persistIntervalMs?: number
-  /** The first is the primary family; a second one makes the cluster dual-stack. Default 10.96.0.0/16. */
+  /** The CIDRs of cluster IPs, primary family first. Two make the cluster dual-stack. Default 10.96.0.0/16. */
   readonly serviceCidrs?: readonly string[]
   readonly nodePorts?: readonly [number, number]
   /** Wall clock in ms since 1970, for timestamps and ages. */
@@ -38,13 +38,13 @@ export interface EmbeddedApiOptions {
   readonly random?: () => number
   /** If set, requests must send this token as `Authorization: Bearer …`. */
   readonly bearerToken?: string
-  /** Events kept for watches that start in the past. Default 10 000. */
+  /** The number of watch events that are kept for watches that start at an old revision. Default 10 000. */
   readonly historyEvents?: number
   readonly maxObjects?: number
   readonly bookmarkIntervalMs?: number
   readonly watchBufferBytes?: number
   readonly maxWatches?: number
-  /** How long Events are kept, and how many of them. Default one hour and 10 000. */
+  /** How long Kubernetes Events are kept. Default one hour. `maxEvents` limits their number, by default to 10 000. */
   readonly eventSeconds?: number
   readonly maxEvents?: number
   readonly chaos?: Partial<FailureInjection>

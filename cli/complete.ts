@@ -82,7 +82,7 @@ function parseLine(program: Command, words: readonly string[]): Line {
 
 const subcommandsOf = (command: Command): readonly Command[] => command.createHelp().visibleCommands(command)
 
-/** A command takes its parents' options, too. */
+/** Returns the options that a command accepts, including those of its parent commands. */
 const optionsOf = (command: Command): readonly Option[] => [
   ...new Map(
     [...(command.parent ? optionsOf(command.parent) : []), ...command.options].map((one) => [one.long, one]),

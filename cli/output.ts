@@ -20,6 +20,6 @@ export function printStreamItem(format: "json" | "yaml", value: unknown): void {
   )
 }
 
-/** Kubernetes' tools read YAML 1.1, in which `no` and `12:30` need quotes. */
+/** Formats a value as YAML. Kubernetes' tools read YAML 1.1, in which `no` and `12:30` need quotes. */
 const toYaml = (value: unknown): string =>
   escapeControlCharacters(stringify(JSON.parse(JSON.stringify(value)), { lineWidth: 0, version: "1.1" }))

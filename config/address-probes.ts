@@ -17,7 +17,10 @@ export interface AddressProbeRequest {
   readonly nodes: readonly string[]
 }
 
-/** `off-link`: no host replied, but the node has no address in that subnet. `failed`: no probe could be sent. */
+/**
+ * The result of probing an address. `off-link` means that no host replied, but the node has no address in that subnet.
+ * `failed` means that no probe could be sent.
+ */
 export type AddressProbeResult =
   | { readonly kind: "free" | "off-link" | "failed" }
   | { readonly kind: "conflict"; readonly mac: string }
@@ -33,7 +36,7 @@ export const encodeProbeRequest = (
   conflicts: Array.from(conflicts, (pair) => pair.join("=")).join(" "),
 })
 
-/** Returns undefined if there is no valid request. */
+/** Decodes the controller's probe request. Returns undefined if there is no valid one. */
 export function decodeProbeRequest(data: ConfigMapData): AddressProbeRequest | undefined {
   const [id = "", text = "", ...nodes] = (data["request"] ?? "").split(" ")
   const address = parseIp(text)
@@ -62,7 +65,7 @@ export const encodeProbeResult = (
   [resultKey(request, node)]: `${request.id} ${result.kind === "conflict" ? result.mac : result.kind}`,
 })
 
-/** Returns undefined if `node` has not written a valid result for this request. */
+/** Decodes the probe result of `node`. Returns undefined if it has not written a valid one for this request. */
 export function decodeProbeResult(
   data: ConfigMapData,
   request: AddressProbeRequest,

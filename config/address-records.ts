@@ -10,9 +10,11 @@ export const maxRecordBytes = 900_000
 
 /** The addresses that a Service has, or had last. */
 export interface AddressRecord {
-  /** In order of preference. There are more than one per family only shortly after a pool was deleted. */
+  /**
+   * The Service's addresses, in order of preference. A family has more than one only shortly after a pool's deletion.
+   */
   readonly addresses: readonly Ip[]
-  /** Unix milliseconds. Absent while the Service holds the addresses. */
+  /** When the Service released the addresses, in Unix milliseconds. Absent while it holds them. */
   readonly releasedAtMs?: number
 }
 

@@ -44,7 +44,7 @@ export function readBGPAdvertisements(
   return attached
 }
 
-/** Routers may truncate or reject longer AS paths. */
+/** The maximum number of AS path prepends. Routers may truncate or reject longer AS paths. */
 const maxPrepend = 32
 
 function readOne(
@@ -139,7 +139,7 @@ const statedByAnnotation: readonly (readonly [string, (one: BGPAdvertisement) =>
   [`${apiGroup}/as-path-prepend`, ({ prepend }) => prepend],
 ]
 
-/** Returns true if both can produce the same prefix for the same peer on the same node. */
+/** Returns true if both advertisements can produce the same prefix for the same peer on the same node. */
 function overlaps(a: BGPAdvertisement, b: BGPAdvertisement, pool: ParsedPool): boolean {
   if (a.serviceSelectors.length > 0 || b.serviceSelectors.length > 0) return false
   const families = new Set(pool.blocks.map(({ family }) => family))

@@ -37,7 +37,10 @@ export interface ClusterApi {
   reportServices(report: ServiceReport): void
   /** Publishes the nodes that do not respond to a speaker, for the controller. */
   reportSilentNodes(report: SilentNodeReport): void
-  /** `not-ready` removes a node's Pods from all Services, and `as-they-are` reverts that. Only the controller calls it. */
+  /**
+   * Sets the desired readiness of a node's Pods. `not-ready` removes them from all Services, and `as-they-are` reverts
+   * that. Only the controller calls it.
+   */
   desiredPodReadiness(node: string, desired: "not-ready" | "as-they-are"): void
   /** Returns the renew time of a node's Lease, or undefined if it cannot be read. */
   kubeletRenewed(node: string): Promise<string | undefined>
@@ -51,16 +54,16 @@ export interface ClusterApi {
 export interface WatchSelection {
   readonly services?: boolean
   readonly endpoints?: boolean
-  /** The custom resources in Troupe's namespace, and all Nodes and Namespaces. */
+  /** Watches the custom resources in Troupe's namespace, and all Nodes and Namespaces. */
   readonly configuration?: boolean
   /** Includes the peers' password Secrets in `configuration`. */
   readonly passwordSecrets?: boolean
   readonly nodes?: boolean
-  /** The speakers' ServiceReports. */
+  /** Watches the speakers' ServiceReports. */
   readonly serviceReports?: boolean
-  /** The speakers' SilentNodeReports. */
+  /** Watches the speakers' SilentNodeReports. */
   readonly silentNodes?: boolean
-  /** The speaker Pods in the installation's namespace. */
+  /** Watches the speaker Pods in the installation's namespace. */
   readonly speakerPods?: { readonly labelSelector: string }
 }
 
@@ -71,9 +74,9 @@ export interface ClusterHandlers {
   node?(name: string, node: NodeFacts | undefined): void
   /** Receives the complete configuration. */
   configuration?(facts: ConfigurationFacts): void
-  /** Receives the reports of all speakers. */
+  /** Receives the ServiceReports of all speakers. */
   serviceReports?(reports: readonly ReceivedServiceReport[]): void
-  /** Receives the reports of all speakers. */
+  /** Receives the SilentNodeReports of all speakers. */
   silentNodes?(reports: readonly ReceivedSilentNodeReport[]): void
   /** Receives all speaker Pods. */
   speakerPods?(pods: readonly SpeakerPodFacts[]): void
@@ -112,7 +115,9 @@ export interface ServiceEvent {
   readonly message: string
   /** Source component: `metallb-controller` or `metallb-speaker`. */
   readonly component: string
-  /** Name of a Node. In a burst, Events after the first hundred are aggregated into one Event of that Node. */
+  /**
+   * The Node that gets the summary of a burst. Events after the first hundred are combined into one Event of this Node.
+   */
   readonly gatherOn?: string
 }
 
@@ -136,24 +141,27 @@ export interface ConfigurationReport {
   /** The speaker's node. Absent for the controller. */
   readonly nodeName?: string
   readonly condition: ConfigurationCondition
-  /** `frr` if the condition is about FRR's reload. Absent if it is about the validity of the resources. */
+  /** What the condition is about: `frr` for FRR's reload, or absent for the validity of the resources. */
   readonly source?: "frr"
 }
 
 /** The condition in a ConfigurationState: whether the component has applied the configuration. */
 export type ConfigurationCondition =
-  /** `message` holds warnings, if any. */
+  /** The configuration was applied. `message` holds the warnings, if any. */
   | { readonly status: "True"; readonly reason: "Reconciled"; readonly message: string }
-  /** With the reason `ConfigurationError`, `message` begins with `configuration error: `. */
+  /** The configuration was not applied. For `ConfigurationError`, `message` begins with `configuration error: `. */
   | { readonly status: "False"; readonly reason: "ConfigurationError" | "UnknownError"; readonly message: string }
 
 /** The announcements of a node, with one ServiceL2Status or ServiceBGPStatus per Service. */
 export interface DesiredServiceStatuses {
   readonly kind: "layer2" | "bgp"
   readonly nodeName: string
-  /** For layer 2, the interfaces (empty means all). For BGP, the peer names (empty means not announced). */
+  /** By Service, its layer 2 interfaces (empty means all) or its BGP peer names (empty means not announced). */
   readonly services: ReadonlyMap<ServiceKey, readonly string[]>
-  /** Present if `services` lists only new and changed Services. Absent if it lists all, as the first call must. */
+  /**
+   * The Services that are no longer announced. If it is present, `services` lists only new and changed Services. If it
+   * is absent, `services` lists all, as the first call must.
+   */
   readonly removed?: readonly ServiceKey[]
 }
 
@@ -200,7 +208,7 @@ export type FindingReason = (typeof findingReasons)[number]
 
 /** A ServiceReport as the controller receives it. */
 export interface ReceivedServiceReport extends ServiceReport {
-  /** Changes with each report. */
+  /** The report's `renewTime`, which changes with each report. */
   readonly renewed: string
 }
 
@@ -211,13 +219,13 @@ export interface SilentNodeReport {
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that responded in the same period. */
   readonly answered: readonly string[]
-  /** Unix milliseconds of the measurement. A delayed write adds the delay to `silentForMs`. */
+  /** The time of the measurement, in Unix milliseconds. A delayed write adds the delay to `silentForMs`. */
   readonly wallMs: number
 }
 
 /** A SilentNodeReport as the controller receives it. */
 export interface ReceivedSilentNodeReport extends Omit<SilentNodeReport, "wallMs"> {
-  /** Changes with each report. */
+  /** The report's `renewTime`, which changes with each report. */
   readonly renewed: string
 }
 
@@ -233,7 +241,7 @@ export const reportTtlMs = 45_000
 /** The desired BGPSessionStates of a node, one per BGPPeer. */
 export interface DesiredSessionStates {
   readonly nodeName: string
-  /** By the name of the BGPPeer. */
+  /** The state of each session, by the name of its BGPPeer. */
   readonly sessions: ReadonlyMap<string, SessionState>
 }
 
@@ -244,7 +252,7 @@ export interface SessionState {
   readonly vrf?: string
   readonly bgpStatus: "Idle" | "Connect" | "Active" | "OpenSent" | "OpenConfirm" | "Established"
   readonly bfdStatus: "up" | "down" | "init" | "adminDown" | "N/A"
-  /** Unix milliseconds. Absent unless the session is established. */
+  /** When the session was established, in Unix milliseconds. Absent unless it is established now. */
   readonly establishedSinceMs?: number
   readonly lastError?: string
 }

@@ -19,7 +19,7 @@ import { matchesAnySelector, validateSelector } from "./selector.ts"
 import type { Snapshot } from "./snapshot.ts"
 
 export interface CompileOptions {
-  /** Compiles for this node. Peers and BGPAdvertisements of other nodes are omitted and not validated. */
+  /** The node to compile for. Peers and BGPAdvertisements of other nodes are omitted and not validated. */
   readonly nodeName?: string
   /** The installation's namespace, for error messages only. */
   readonly namespace?: string

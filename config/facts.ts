@@ -9,7 +9,9 @@ import type { l2AdvertisementSchema } from "./resources/l2-advertisement.ts"
 import type { TypeOf } from "./resources/schema.ts"
 import type { SecretText } from "./secret-text.ts"
 
-/** Facts are the fields of Kubernetes objects that Troupe uses. `kubernetes/` converts API objects to them. */
+/**
+ * This file defines facts: the fields of Kubernetes objects that Troupe uses. `kubernetes/` converts objects to them.
+ */
 
 /** Identifies a Service as `namespace/name`. */
 export type ServiceKey = string
@@ -27,7 +29,7 @@ export interface ServiceFacts {
   readonly loadBalancerClass?: string
   readonly loadBalancerIP?: string
   readonly clusterIPs: readonly string[]
-  /** `spec.externalIPs`. Absent if empty. */
+  /** The Service's `spec.externalIPs`. Absent if there are none. */
   readonly externalIPs?: readonly string[]
   readonly ipFamilies: readonly string[]
   readonly ipFamilyPolicy: string
@@ -45,7 +47,7 @@ export interface ServiceFacts {
 /** One entry of a Service's `status.conditions`, without type and timestamp. */
 export interface ServiceCondition {
   readonly status: "True" | "False" | "Unknown"
-  /** One CamelCase word. */
+  /** The reason for the condition, as one CamelCase word. */
   readonly reason: string
   readonly message: string
 }
@@ -56,7 +58,7 @@ export interface Endpoint {
   readonly nodeName?: string
   /** The endpoint's TCP ports. Absent if there are none. */
   readonly tcpPorts?: readonly number[]
-  /** Absent counts as true. */
+  /** The endpoint's `ready` condition. If it is absent, the endpoint counts as ready. */
   readonly ready?: boolean
   readonly serving?: boolean
 }
@@ -71,21 +73,21 @@ export interface EndpointFacts {
 export interface NodeFacts {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
-  /** Condition NetworkUnavailable is True. */
+  /** True if the Node's condition NetworkUnavailable is True. */
   readonly networkUnavailable: boolean
   readonly internalIPs: readonly Ip[]
   /** Addresses of type ExternalIP. Absent if there are none. */
   readonly externalIPs?: readonly Ip[]
-  /** `spec.taints`, sorted by key and effect. Absent: none. */
+  /** The Node's `spec.taints`, sorted by key and effect. Absent if there are none. */
   readonly taints?: readonly Taint[]
 }
 
 /** One entry of a Node's `spec.taints`. */
 export interface Taint {
   readonly key: string
-  /** Empty if the taint has no value. */
+  /** The taint's value, or an empty string if it has none. */
   readonly value: string
-  /** `NoSchedule`, `PreferNoSchedule` or `NoExecute`. */
+  /** The taint's effect: `NoSchedule`, `PreferNoSchedule` or `NoExecute`. */
   readonly effect: string
 }
 
@@ -105,7 +107,7 @@ export interface SpeakerPodFacts {
 export interface ResourceFacts<Spec = Readonly<Record<string, unknown>>> {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
-  /** Only annotations with Troupe's prefix. Absent if there are none. */
+  /** The object's annotations that have Troupe's prefix. Absent if there are none. */
   readonly annotations?: Readonly<Record<string, string>>
   readonly spec: Spec
 }
@@ -129,7 +131,7 @@ export type BFDProfileSpec = TypeOf<typeof bfdProfileSchema>
 export interface SecretFacts {
   readonly name: string
   readonly type: string
-  /** The key `password`, which may be empty. Absent if there is no such key. */
+  /** The value of the Secret's key `password`, which may be empty. Absent if there is no such key. */
   readonly password?: SecretText
 }
 

@@ -14,7 +14,7 @@ export interface FrrHost {
 
 /** The observed state of FRR. */
 export interface FrrStatus {
-  /** By `formatNeighbourId`. */
+  /** The state of each BGP session, keyed by the result of `formatNeighbourId`. */
   readonly sessions: ReadonlyMap<string, FrrSession>
   /** The prefixes that FRR announces. */
   readonly announced: ReadonlySet<string>
@@ -28,7 +28,7 @@ export interface FrrSession {
   readonly bfd?: "up" | "down" | "init" | "admin-down"
   /** FRR's reason for the last reset. */
   readonly lastError?: string
-  /** Absent if the backend does not provide it. */
+  /** The number of prefixes sent to the neighbor. Absent if the backend does not provide it. */
   readonly prefixesSent?: number
   readonly messages?: { readonly sent: FrrMessageCounts; readonly received: FrrMessageCounts }
 }

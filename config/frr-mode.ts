@@ -19,7 +19,7 @@ interface PairRule {
   readonly broken: (p: BGPPeerSpec, q: BGPPeerSpec) => string | undefined
 }
 
-/** FRR identifies a neighbor by address or interface, and VRF. It ignores the port. */
+/** Returns the key by which FRR identifies a neighbor: its address or interface, and its VRF. The port is ignored. */
 const identity = ({ peerAddress, interface: device, vrf }: BGPPeerSpec): string =>
   `${peerAddress || device || ""}${vrf ? `-${vrf}` : ""}`
 
@@ -105,7 +105,7 @@ export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDPr
   })
 }
 
-/** MetalLB omits these fields from an FRRConfiguration. Setting them could make frr-k8s' merge fail. */
+/** The BGPPeer fields that MetalLB omits from an FRRConfiguration. Setting them could make frr-k8s' merge fail. */
 const leftOutByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 
 /** Annotations that the FRR sidecar supports. An FRRConfiguration has no field for them. */

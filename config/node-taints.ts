@@ -1,6 +1,6 @@
 import type { NodeFacts } from "./facts.ts"
 
-/** Kubernetes sets these taints from the conditions of a Node. */
+/** The taints that Kubernetes sets on a Node that is not ready or unreachable. */
 const notReady = new Set(["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"])
 const cordoned = new Set(["node.kubernetes.io/unschedulable"])
 

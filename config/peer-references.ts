@@ -9,9 +9,9 @@ type PeerFacts = ResourceFacts<BGPPeerSpec>
 /** The objects that a BGPPeer can refer to. */
 export interface PeerReferenceTargets {
   readonly namespace: string
-  /** If absent, references to Secrets are not checked. */
+  /** The Secrets of the namespace. If the list is absent, references to Secrets are not checked. */
   readonly secrets?: readonly SecretFacts[]
-  /** If absent, references to BFD profiles are not checked. */
+  /** The names of the BFD profiles. If the set is absent, references to them are not checked. */
   readonly profiles?: ReadonlySet<string>
 }
 

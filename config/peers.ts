@@ -31,8 +31,8 @@ export function readPeers(
 }
 
 /**
- * Applies MetalLB's rules in its order. The session reports errors that affect only itself, such as a source address of
- * the wrong family.
+ * Validates one BGPPeer with MetalLB's rules, in MetalLB's order. Errors that affect only its session, such as a source
+ * address of the wrong family, are reported later by that session.
  */
 function readPeer(
   { name, spec, annotations }: PeerFacts,

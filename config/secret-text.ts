@@ -27,7 +27,7 @@ export class SecretText {
     return redacted
   }
 
-  /** For `console.log` and `util.inspect`. */
+  /** Hides the secret from `console.log` and `util.inspect`. */
   [Symbol.for("nodejs.util.inspect.custom")](): string {
     return redacted
   }

@@ -6,9 +6,9 @@ import type { SecretText } from "./secret-text.ts"
 
 /** A validated, immutable configuration. */
 export interface Snapshot {
-  /** By name, in name order. */
+  /** The pools by name, in name order. */
   readonly pools: ReadonlyMap<string, Pool>
-  /** In name order. */
+  /** The BGP peers, in name order. */
   readonly peers: readonly Peer[]
 }
 
@@ -19,13 +19,13 @@ export interface Pool {
   readonly blocks: readonly Prefix[]
   readonly autoAssign: boolean
   readonly avoidBuggyIPs: boolean
-  /** From `troupe.dev/exclude`: addresses that are never newly assigned. Absent if there are none. */
+  /** The addresses that are never newly assigned, from `troupe.dev/exclude`. Absent if there are none. */
   readonly excluded?: readonly Prefix[]
-  /** From `troupe.dev/probe-before-assign`: a speaker probes each address before it is assigned. */
+  /** Set if a speaker must probe each address before it is assigned, as `troupe.dev/probe-before-assign` requests. */
   readonly probeBeforeAssign?: true
   /** The `serviceAllocation`. If absent, every Service can use the pool. */
   readonly allocation?: PoolAllocation
-  /** In name order. */
+  /** The L2Advertisements that select the pool, in name order. */
   readonly l2Advertisements: readonly L2Advertisement[]
   readonly bgpAdvertisements: readonly BGPAdvertisement[]
 }
@@ -47,7 +47,7 @@ export interface L2Advertisement {
   readonly serviceSelectors: readonly LabelSelector[]
   /** Addresses in its pools that are a node's InternalIP, with the name of that node. Absent if there are none. */
   readonly nodeAddresses?: ReadonlyMap<Ip, string>
-  /** Preference score by node; absent means 0. */
+  /** The preference score of each node. A node that is not listed has the score 0. */
   readonly scores: ReadonlyMap<string, number>
   /** The election policies from `troupe.dev/election-policy`. If absent, MetalLB's election applies. */
   readonly election?: readonly ElectionPolicy[]
@@ -57,18 +57,21 @@ export interface L2Advertisement {
 export interface BGPAdvertisement {
   readonly name: string
   readonly nodes: ReadonlySet<string>
-  /** Set for a Service with addresses from two pools: the family of the address from this advertisement's pool. */
+  /**
+   * The only address family that this advertisement applies to. It is set for a Service with addresses from two pools,
+   * and is the family of the address from this advertisement's pool.
+   */
   readonly family?: Family
   readonly aggregationLength: number
   readonly aggregationLengthV6: number
   readonly localPref: number
-  /** Sorted; classic communities as `65000:1`, large ones as `65000:1:2`. */
+  /** The communities of the routes, sorted. Classic ones are written as `65000:1`, and large ones as `65000:1:2`. */
   readonly communities: readonly string[]
   /** MULTI_EXIT_DISC. If absent, another advertisement for the same prefix may set it. */
   readonly med?: number
   /** Number of times to prepend the local ASN. If absent, another advertisement for the same prefix may set it. */
   readonly prepend?: number
-  /** BGPPeer names; empty means every peer. */
+  /** The names of the BGPPeers that get the routes. An empty list means all peers. */
   readonly peers: readonly string[]
   readonly serviceSelectors: readonly LabelSelector[]
 }
@@ -79,9 +82,9 @@ export interface Peer {
   /** Selects the nodes that open this session. An empty list selects all. */
   readonly nodeSelectors: readonly LabelSelector[]
   readonly session: PeerSession
-  /** The password or key is in a Secret that was not read, so the session must not start. */
+  /** Set if the password or key is in a Secret that was not read. The session must not start then. */
   readonly passwordUnread?: true
-  /** Set by `ebgpMultiHop`. */
+  /** Set if the BGPPeer has `ebgpMultiHop`. */
   readonly multihop?: true
   /** The peer's BFD profile, if it uses BFD (RFC 5882). */
   readonly bfd?: BFDProfileSpec
@@ -94,7 +97,7 @@ export interface PeerForFrr {
   /** The ASN of `router bgp`. The peer sees `session.myASN`. */
   readonly myASN: number
   readonly multihop?: true
-  /** If absent, FRR's defaults apply. */
+  /** The hold time and the keepalive interval. If they are absent, FRR's defaults apply. */
   readonly timers?: { readonly holdMs: number; readonly keepaliveMs: number }
   readonly bfdProfile?: string
   /** All BFD profiles of the cluster, because FRR references them by name. */
@@ -107,7 +110,7 @@ export interface PeerForFrr {
 export interface PeerSession {
   /** The local ASN as this peer sees it. */
   readonly myASN: number
-  /** `internal` accepts only the local ASN, and `external` any other. */
+  /** The AS number that the peer must have. `internal` accepts only the local ASN, and `external` any other. */
   readonly peerASN: number | "internal" | "external"
   /** The peer's IP address, or the interface name for an unnumbered peer. */
   readonly address: string
@@ -118,7 +121,7 @@ export interface PeerSession {
   /** The name of the Linux VRF device in which the session runs. */
   readonly vrf?: string
   readonly holdSeconds: number
-  /** An integer of at least 1. The default and the maximum are a third of the hold time. */
+  /** The KEEPALIVE interval, an integer of at least 1. The default and the maximum are a third of the hold time. */
   readonly keepaliveSeconds?: number
   /** Fixed delay between connection attempts. If absent, the delay grows exponentially. */
   readonly connectSeconds?: number
@@ -134,7 +137,7 @@ export interface PeerSession {
   readonly gracefulRestart?: { readonly seconds: number }
   /** Maximum distance of the peer in hops (GTSM, RFC 5082). */
   readonly ttlSecurityHops?: number
-  /** Only accepts connections, on `listenPort`. */
+  /** If set, the speaker never connects to the peer, and only accepts its connections on `listenPort`. */
   readonly passive?: true
   /** The port on which the peer may connect. If absent, the speaker does not listen for it. */
   readonly listenPort?: number
@@ -157,7 +160,7 @@ export interface PeerImport {
   readonly prefixes: readonly string[]
   /** Prefix limit across all families. */
   readonly maximum: number
-  /** `warn` drops routes beyond the limit. `shutdown` also closes the session. */
+  /** The action at the prefix limit. `warn` drops further routes, and `shutdown` also closes the session. */
   readonly beyondMaximum: "warn" | "shutdown"
   /** The kernel routing table. Peers may share one. */
   readonly table: number

@@ -3,7 +3,7 @@ export interface ValidationError {
   readonly object: { readonly kind: ConfigurationKind; readonly name: string }
   readonly field?: string
   readonly text: string
-  /** A referenced object is missing. The error resolves when it is created. */
+  /** Set if a referenced object is missing. The error goes away when that object is created. */
   readonly transient?: true
   /** Name of the conflicting object of the same kind. */
   readonly other?: string

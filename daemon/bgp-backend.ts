@@ -61,7 +61,9 @@ export const createFrrEntry = (host: FrrHost): ThreadEntry<BgpCommand> => ({
   config: { host },
 })
 
-/** A burst of changes arrives within milliseconds, and a reload of FRR takes a second or more. */
+/**
+ * The default debounce time of FRR reloads. Changes arrive within milliseconds, and a reload takes a second or more.
+ */
 const defaultDebounceMs = 100
 
 function debounceMs(flags: FlagValues): number {

@@ -17,7 +17,7 @@ const refused: CapturedFrames = {
   problem: "capture is disabled on this speaker (--capture=false)",
 }
 
-/** The thread may have to start first. */
+/** The timeout for the capture thread's reply. It includes the time that the thread may need to start. */
 const replyTimeoutMs = 4_000
 
 interface CaptureOptions {

@@ -27,7 +27,7 @@ export interface DaemonContext {
   readonly answer: (handlers: readonly HttpHandler[]) => void
   /** Resolves when a shutdown is requested. */
   readonly signalled: Promise<ShutdownCause>
-  /** Set if the speaker runs inside the lab's process, on a simulated host. */
+  /** The simulated host. It is set if the speaker runs inside the lab's process. */
   readonly simulation?: {
     readonly environment: Environment
     /** Replaces the worker threads by the same actors, running in the simulated environment. */

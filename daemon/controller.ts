@@ -38,7 +38,10 @@ import { probeConfigMap } from "../config/address-probes.ts"
 import { retentionConfigMap } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 
-/** Checked often, because reports of a dead node arrive through the API server, which may have run on that node. */
+/**
+ * The interval between health checks of the API connection. It is short, because reports of a dead node arrive through
+ * the API server, which may have run on that node.
+ */
 const apiHealthCheckMs = 500
 const replyTimeoutMs = 2_000
 /** The timeout for stepping down. It is longer than pending writes can take. */

@@ -18,7 +18,7 @@ const rotationMessages = {
 }
 
 export interface GossipSecret {
-  /** The initial key, byte for byte as in the Secret. */
+  /** The initial gossip key, byte for byte as in the Secret. */
   readonly key: Promise<Uint8Array>
   /** Returns the reason why there is no key yet, or undefined. */
   readonly missing: () => string | undefined

@@ -4,7 +4,7 @@ import type { HistoryFiles } from "../actors/history/history.ts"
 import type { Log } from "../supervision/actor.ts"
 import { describeSystemError } from "../common/output.ts"
 
-/** New lines are dropped while this many characters are queued. */
+/** The size limit of the write queue. New history entries are dropped while it is exceeded. */
 const maxQueuedCharacters = 4 * 1024 * 1024
 /** Limits each file read to half of Node's maximum string length. */
 const maxReadBytes = 256 * 1024 * 1024

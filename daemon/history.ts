@@ -16,7 +16,7 @@ import { exportHistoryMetrics } from "./metrics/components.ts"
 
 const replyTimeoutMs = 2_000
 const maxWaitSeconds = 20
-/** Short, because of the Pod's termination grace period. */
+/** The timeout for recording the shutdown in the history. It is short because of the Pod's termination grace period. */
 const stoppingWithinMs = 200
 
 /** The daemon's interface to the history actor. */
@@ -105,10 +105,10 @@ export function startHistory(
   }
 }
 
-/** A host with many Pods may have hundreds of interfaces. */
+/** The maximum number of recorded subnets. A host with many Pods may have hundreds of interfaces. */
 const maxSubnets = 50
 
-/** The subnets of this host's interfaces. Two nodes that share a subnet are on the same network segment. */
+/** Returns the subnets of this host's interfaces. Two nodes that share a subnet are on the same network segment. */
 function subnets(): readonly string[] {
   const all = Object.values(os.networkInterfaces()).flatMap((one = []) => one)
   const own = all.flatMap(({ cidr, internal }) => (internal || cidr === null ? [] : (parsePrefix(cidr)?.text ?? [])))

@@ -1,7 +1,10 @@
 import type { Keyring } from "../cluster/messages.ts"
 import type { ClientClock } from "../kubernetes/client/time.ts"
 
-/** The delay before a new key becomes the primary key. By then every speaker has it, even one that waits for kubelet's mount. */
+/**
+ * The delay before a new gossip key becomes the primary key. By then every speaker has it, even one that waits for
+ * kubelet's mount.
+ */
 const useAfterMs = 120_000
 const removeAfterMs = 300_000
 /** Limits the keys, because each one is tried on every packet that cannot be decrypted. */

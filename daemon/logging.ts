@@ -10,7 +10,7 @@ export type LogLevel = keyof typeof levels
 
 export const isLogLevel = (text: string): text is LogLevel => Object.hasOwn(levels, text)
 
-/** Strings and lists are truncated, because they can come from untrusted input. */
+/** The maximum length of a logged string. Longer ones are truncated, because they can come from untrusted input. */
 const maxTextLength = 2_000
 const maxListLength = 200
 
@@ -61,7 +61,7 @@ function jsonText(line: object): string {
 }
 
 const clock = new Int32Array(new SharedArrayBuffer(4))
-/** A line is dropped if the reader is blocked for longer. */
+/** The length and the number of pauses while the log pipe is full. After the last one, the line is dropped. */
 const waits = { ms: 5, max: 20 }
 
 /** Writes a line, and drops the rest if the pipe stays full or is closed. */

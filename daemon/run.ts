@@ -22,7 +22,10 @@ export interface DaemonRunOptions {
   readonly access: AccessCheck
   /** Handlers of the debug socket, and of the health port for local clients. */
   readonly handlers: readonly HttpHandler[]
-  /** Run before `handlers` on the health port, which every local user can reach. The debug socket is for its owner only. */
+  /**
+   * Handlers that run before `handlers` on the health port, and can refuse a request. Every local user can reach that
+   * port, whereas the debug socket is for its owner only.
+   */
   readonly guards?: readonly HttpHandler[]
   /** Handlers that change state. Only the debug socket serves them. */
   readonly socketHandlers?: readonly HttpHandler[]
@@ -90,7 +93,7 @@ function hasCpuLimit(): boolean {
 
 const startCheckMs = 500
 const maxStartMs = 20_000
-/** A daemon that is starting uses more than this share of a core, even with a limit of 50m. */
+/** The share of a core above which a daemon counts as still starting. A start exceeds it even with a limit of 50m. */
 const busyShare = 0.03
 
 /** Calls `action` when this process is no longer busy with its start. */

@@ -8,7 +8,7 @@ export interface ShutdownCause {
   readonly hasFailed: boolean
 }
 
-/** After this time, another signal ends the process at once. */
+/** How long a shutdown may take before a repeated signal ends the process at once. */
 const shutdownTimeoutMs = 15_000
 
 /**

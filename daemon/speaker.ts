@@ -54,10 +54,13 @@ import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
 import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
 import { exportRealtimeMetrics } from "./metrics/components.ts"
 
-/** The check interval for an API server whose node this speaker does not probe. A silent node triggers a check at once. */
+/**
+ * The interval between health checks of the API connection, for an API server whose node this speaker does not probe. A
+ * silent node triggers a check at once.
+ */
 const apiHealthCheckMs = 2_000
 const replyTimeoutMs = 2_000
-/** Longer than any probe's own timeout, so that the speaker can report that timeout. */
+/** The timeout for a probe request. It exceeds each probe's own timeout, so that the speaker can report that one. */
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
@@ -173,7 +176,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
         const sessionsDue = frrSessions?.isReady() === false
         const current = synced && configured && !sessionsDue ? undefined : await status()
         if (!synced) return "waiting for the initial sync with the API server"
-        // This stops a rolling update, because only the running speakers still have the last valid configuration.
+        // An unready speaker stops a rolling update. Only the running speakers still have the last valid configuration.
         if (!configured) return "the configuration is invalid, and this speaker has no earlier valid one"
         if (sessionsDue && current === undefined) return "the state of the BGP sessions is not known yet"
         return secret?.missing() ?? (current && frrSessions?.missing(current.sessions))
@@ -254,8 +257,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
 const kubeletPort = 10_250
 
 /**
- * The health port listens only on loopback, so a probe from another node is refused by the kernel and disturbs no
- * program.
+ * Returns the ports on which other nodes are probed. Routine probes use the health port: it listens only on loopback,
+ * so the kernel refuses the connection and no program is disturbed.
  */
 const portsOf = (flags: FlagValues, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,
@@ -290,7 +293,7 @@ const detectorThread = (logLevel: LogLevel) =>
     }),
   )
 
-/** FRR runs BFD itself, so it needs no BFD thread. */
+/** Returns the BGP and BFD threads of a backend. FRR runs BFD itself, so it needs no BFD thread. */
 function bgpThreads(
   backend: BgpBackend,
   frr: FrrHost | undefined,
@@ -336,7 +339,7 @@ function interfacesOf(flags: FlagValues, flag: string, field: InterfacePattern):
   return pattern
 }
 
-/** Returns undefined if gossip is disabled. */
+/** Builds the gossip thread's configuration from the flags. Returns undefined if gossip is disabled. */
 function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
   const bindAddress = flags.text("ml-bindaddr")
   if (bindAddress === "" || flags.text("ml-labels") === "") return undefined

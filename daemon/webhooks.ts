@@ -39,12 +39,13 @@ export interface WebhookServer {
 }
 
 /**
- * Kubernetes sends SIGTERM before kube-proxy has removed the Pod from its Service. A request that fails in between would
- * abort, for example, the Helm rollback that is stopping this Pod.
+ * How long the webhooks keep serving after SIGTERM. Kubernetes sends SIGTERM before kube-proxy has removed the Pod from
+ * its Service. A request that fails in between would abort, for example, the Helm rollback that is stopping this Pod.
  */
 const drainMs = 3_000
 
-// The API server sends an object together with its old version, and a list of BGPPeers to convert may be larger still.
+// The size limit of a webhook request. The API server sends an object together with its old version, and a list of
+// BGPPeers to convert may be larger still.
 const bodyLimitBytes = 16 * 1024 * 1024
 const bodyBudgetBytes = 2 * bodyLimitBytes
 

@@ -23,7 +23,7 @@ export interface DeadNodeEvidence {
 
 /** The state of a Node in Kubernetes. */
 export interface DeadNodeCandidate {
-  /** Kubernetes has marked the node as not ready or unreachable. */
+  /** True if Kubernetes has marked the node as not ready or unreachable. */
   readonly notReady: boolean
   readonly cordoned: boolean
 }

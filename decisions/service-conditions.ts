@@ -7,7 +7,9 @@ export interface ConditionKind {
   /** The `type` of the entry in `status.conditions`. */
   readonly type: string
   readonly reasons: readonly FindingReason[]
-  /** More specific reasons. They do not raise the condition, but are preferred as its explanation. */
+  /**
+   * Reasons of findings that are more specific than `reasons`. They do not raise the condition, but explain it better.
+   */
   readonly better?: readonly FindingReason[]
   /** The condition's status while a speaker reports one of `reasons`. */
   readonly status: ServiceCondition["status"]
@@ -45,8 +47,8 @@ export const reachableCondition: ConditionKind = {
 /** One speaker's finding about a Service. */
 export interface ConditionClaim extends Pick<ServiceFinding, "reason" | "message" | "nodes"> {
   /**
-   * True if it was reported after this controller started. An older finding may come from a node that is gone, so it
-   * can keep a condition but not raise one.
+   * True if the finding was reported after this controller started. An older finding may come from a node that is gone,
+   * so it can keep a condition but not raise one.
    */
   readonly fresh: boolean
 }

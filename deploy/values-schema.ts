@@ -30,9 +30,9 @@ export function buildValueKeyTree({ properties }: Schema): unknown {
   )
 }
 
-// An empty value, as in `tag:`, is null and selects the default.
+// Allows null too. An empty value, as in `tag:`, is null and selects the default.
 const nullable = (type: string): Schema => ({ type: [type, "null"] })
-// Values files often have `{}` for an empty list, or `[]` for an empty map.
+// Returns the schema of a list or map. Values files often have `{}` for an empty list, or `[]` for an empty map.
 const collection = (type: "array" | "object"): Schema => ({
   type: ["array", "object", "null"],
   [type === "array" ? "maxProperties" : "maxItems"]: 0,

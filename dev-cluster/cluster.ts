@@ -39,9 +39,9 @@ export interface DevCluster extends AdminClient {
 export interface DevClusterOptions {
   readonly name?: string
   readonly nodes?: number
-  /** Runs etcd and the control plane on each of the first three nodes. */
+  /** If true, etcd and the control plane run on each of the first three nodes. */
   readonly stacked?: boolean
-  /** Imports an FRR image into the nodes, built from this machine's Debian packages. */
+  /** If true, the nodes import an FRR image that is built from this machine's Debian packages. */
   readonly frr?: boolean
   /** Receives progress messages. */
   readonly onProgress?: (line: string) => void

@@ -19,7 +19,7 @@ interface Options {
   readonly nodes: string
   readonly stacked?: boolean
   readonly script?: string
-  /** If false, Troupe is not installed. */
+  /** Whether to install Troupe in the cluster. */
   readonly troupe: boolean
 }
 

@@ -11,7 +11,7 @@ export interface RequestResult {
   readonly atMs: number
   readonly answer?: string
   readonly error?: string
-  /** Set only for a failed request. */
+  /** The TCP source port. It is set only for a failed request. */
   readonly sourcePort?: number
   /** The error of the first attempt, if the request was retried. */
   readonly firstError?: string
@@ -62,7 +62,10 @@ export function startPollingClient(namespace: string, ip: string): PollingClient
 export const hasReusedPort = ({ sourcePort, atMs }: RequestResult, failed: readonly RequestResult[]): boolean =>
   sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
 
-/** A late request does not delay the next ones. Otherwise a busy machine would send fewer than 600 requests in a minute. */
+/**
+ * Sends requests at a fixed rate. A slow request does not delay the next ones, or a busy machine would send fewer than
+ * 600 in a minute.
+ */
 async function sendForever(host: string): Promise<never> {
   for (let dueMs = performance.now(); ; dueMs += everyMs) {
     await setTimeout(Math.max(0, dueMs - performance.now()))

@@ -7,7 +7,7 @@ export interface GrantedRule {
   /** Name of the Role or ClusterRole. */
   readonly role: string
   readonly accounts: readonly string[]
-  /** Undefined for a ClusterRoleBinding. */
+  /** The namespace in which the rule applies. Undefined for a ClusterRoleBinding. */
   readonly namespace: string | undefined
   readonly rule: JsonObject
 }
@@ -19,7 +19,7 @@ export interface ApiCall {
   readonly group: string
   /** The resource with its subresource, such as `services/status`. */
   readonly resource: string
-  /** Absent for cluster-wide requests. */
+  /** The namespace of the request. Absent for a cluster-wide request. */
   readonly namespace?: string
   readonly name?: string
 }

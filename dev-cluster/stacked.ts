@@ -7,7 +7,7 @@ import type { ClusterLayout } from "./layout.ts"
 
 export const apiPort = 6443
 
-/** Additional programs, with their Debian packages. */
+/** The additional programs that a stacked control plane needs, with their Debian packages. */
 export const stackedPackages = { conntrack: "conntrack", openssl: "openssl" }
 
 /**

@@ -6,7 +6,7 @@ import { getObservation } from "./checks.ts"
 /** The client whose return path is checked. */
 export interface DiagnosedClient {
   readonly address: string
-  /** Says how the client was found, in parentheses. Empty if the user named it. */
+  /** A note in parentheses on how the client was found. It is empty if the user named the client. */
   readonly origin: string
 }
 

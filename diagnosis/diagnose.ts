@@ -103,7 +103,10 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolea
     names.every((name) => getObservation(input, node, name) !== undefined || isInapplicable(input, node, name)),
   )
 
-/** A cause is certain only if the evidence is complete: a missing result may hide the real one. */
+/**
+ * Converts a finding to the cause fields of a diagnosis. The cause is certain only if all checks were completed,
+ * because a missing result may hide the real one.
+ */
 function causeOf(service: string, finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some checks did not complete, so the failure may have another cause."]

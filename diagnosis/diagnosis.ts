@@ -7,11 +7,11 @@ export interface Diagnosis {
   readonly state: CheckSummary["state"] | "unmanaged"
   /** The summary line. */
   readonly line: string
-  /** Set if the state is `broken`, like `reason` and `certainty`. */
+  /** The identifier of the cause. Like `reason` and `certainty`, it is set if the state is `broken`. */
   readonly cause?: DiagnosisCause
   /** The cause as one clause. Services with the same reason are reported together. */
   readonly reason?: string
-  /** `probable` means that another cause would give the same observations. */
+  /** How certain the cause is. `probable` means that another cause would give the same observations. */
   readonly certainty?: "certain" | "probable"
   /** The checks, summarized along the path of a client's packet. */
   readonly steps: readonly DiagnosisStep[]
@@ -58,7 +58,7 @@ export interface CheckSubject {
 
 /** A check of one part of a Service. */
 export interface ServiceCheck extends CheckOutcome, CheckSubject {
-  /** Set if the check failed. */
+  /** The explanation of the failure. It is set only if the check failed. */
   readonly finding?: DiagnosisFinding
 }
 
@@ -67,7 +67,7 @@ export interface DiagnosisFinding
   extends Pick<Diagnosis, "certainty" | "fix">,
     Partial<Pick<Diagnosis, "evidence" | "candidates" | "commands">> {
   readonly cause: DiagnosisCause
-  /** The effect on clients, to follow the name of the Service: `does not answer at 192.0.2.200`. */
+  /** The effect on clients, worded to follow the Service's name: `does not answer at 192.0.2.200`. */
   readonly effect: string
   /** The cause as one clause. It states only what the evidence shows, or says "probably". */
   readonly reasons: string
@@ -80,7 +80,7 @@ export type DiagnosisCause = (typeof diagnosisCauses)[number]
 
 /** All cause identifiers, grouped by step. */
 export const diagnosisCauses = [
-  // address
+  // Causes of the step `address`.
   "no-pools",
   "pools-invalid",
   "pool-full",
@@ -100,7 +100,7 @@ export const diagnosisCauses = [
   "no-cluster-ip",
   "controller-does-not-run",
   "controller-does-not-write",
-  // announced
+  // Causes of the step `announced`.
   "no-speaker",
   "configuration-not-in-force",
   "no-endpoint-ready",
@@ -119,7 +119,7 @@ export const diagnosisCauses = [
   "interface-missing",
   "announcement-flaps",
   "no-bgp-peer",
-  // BGP sessions
+  // Causes that concern BGP sessions.
   "bgp-wrong-as",
   "bgp-wrong-password",
   "bgp-password-missing",
@@ -133,7 +133,7 @@ export const diagnosisCauses = [
   "bgp-not-agreed",
   "bgp-hold-timer",
   "bgp-session-down",
-  // found
+  // Causes of the step `found`.
   "interface-down",
   "interface-is-port",
   "interface-unusable",
@@ -152,7 +152,7 @@ export const diagnosisCauses = [
   "node-proxies-arp",
   "router-has-no-route",
   "router-does-not-forward",
-  // ingress, endpoints, return path
+  // Causes of the remaining steps: ingress, endpoints and return path.
   "reverse-path-filter",
   "no-return-route",
   "node-drops-traffic",

@@ -24,7 +24,7 @@ export interface DiagnosisInput {
   readonly controller: "runs" | "does-not-run" | "not-known"
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly pools: readonly Pool[]
-  /** `spec.loadBalancerSourceRanges`. */
+  /** The Service's `spec.loadBalancerSourceRanges`. */
   readonly sourceRanges: readonly string[]
   /** The ports of the Service for which an EndpointSlice has endpoints. */
   readonly backedPorts: readonly (ServicePort & { readonly isIpv6: boolean })[]
@@ -34,7 +34,7 @@ export interface DiagnosisInput {
   readonly misplaced: readonly { readonly kind: string; readonly namespace: string; readonly name: string }[]
   /** The nodes that have a speaker, whether it responded or not. */
   readonly speakers: readonly string[]
-  /** By node, the other speakers that are not alive in its gossip view. */
+  /** For each node, the other speakers that its speaker does not see alive in gossip. */
   readonly lostMembers: ReadonlyMap<string, readonly string[]>
   /** Pairs of nodes whose speakers both respond, although one has lost the other in gossip. */
   readonly gossipCuts: readonly (readonly [string, string])[]

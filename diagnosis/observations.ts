@@ -28,7 +28,7 @@ export interface ProbeTargets {
 
 /** One entry of a Service's `spec.ports`. */
 export interface ServicePort {
-  /** `TCP`, `UDP` or `SCTP`. */
+  /** The port's protocol: `TCP`, `UDP` or `SCTP`. */
   readonly protocol: string
   readonly port: number
 }
@@ -47,9 +47,9 @@ export interface ProbeError {
 }
 
 /**
- * `not-applicable`: the probe does not apply to this Service or node. `not-known`: an input is missing.
- * `not-permitted`: the kernel denied access. `failed`: an internal error or timeout. `no-route`, `no-neighbour`: there
- * is no route to the target, or the next hop does not answer ARP or NDP.
+ * The kinds of probe errors. `not-applicable`: the probe does not apply to this Service or node. `not-known`: an input
+ * is missing. `not-permitted`: the kernel denied access. `failed`: an internal error or timeout. `no-route`,
+ * `no-neighbour`: there is no route to the target, or the next hop does not answer ARP or NDP.
  */
 export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbour"
 
@@ -90,21 +90,23 @@ export interface InterfacesObservation {
 /** The state and settings of one network interface of a node. */
 export interface ObservedInterface {
   readonly name: string
-  /** Empty for an interface without a MAC, such as `lo`. */
+  /** The interface's MAC. It is empty if there is none, as on `lo`. */
   readonly mac: string
-  /** Administratively up and with carrier. */
+  /** True if the interface is administratively up and has a carrier. */
   readonly up: boolean
-  /** The speaker can answer ARP or NDP on it. */
+  /** True if the speaker can answer ARP or NDP on the interface. */
   readonly canAnnounce: boolean
-  /** The first rule that keeps the speaker from answering ARP or NDP on it. */
+  /** The first rule that keeps the speaker from answering ARP or NDP on the interface. */
   readonly restriction?: "excluded" | "down" | "has-master" | "no-arp" | "no-broadcast" | "no-link-local"
-  /** The bridge, bond or VRF that it is a port of. */
+  /** The bridge, bond or VRF that the interface is a port of. */
   readonly master?: string
-  /** At most 32 addresses with prefix length, such as `192.0.2.12/24`. */
+  /** The interface's addresses with their prefix length, such as `192.0.2.12/24`. At most 32 are listed. */
   readonly addresses: readonly string[]
   /** The Service addresses that are assigned to the interface. */
   readonly serviceAddresses: readonly string[]
-  /** The effective sysctl values: the maximum of `conf.all` and the interface's setting. */
+  /**
+   * The effective `arp_ignore`. Like the next two sysctls, it is the maximum of `conf.all` and the interface's value.
+   */
   readonly arpIgnore: number
   readonly arpAnnounce: number
   readonly rpFilter: number
@@ -116,7 +118,7 @@ export interface ObservedInterface {
 export interface ObservedNeighbor {
   readonly address: string
   readonly interface: string
-  /** Empty if unresolved. */
+  /** The neighbor's MAC. It is empty if the entry is unresolved. */
   readonly mac: string
   readonly state: "reachable" | "stale" | "delay" | "probe" | "incomplete" | "failed" | "permanent" | "noarp"
 }
@@ -127,9 +129,9 @@ export interface ResolutionObservation {
   readonly interface: string
   /** The MAC of the probing interface. */
   readonly ownMac: string
-  /** The interface has an address in the subnet of the Service address. */
+  /** True if the probing interface has an address in the subnet of the Service address. */
   readonly isInSubnet: boolean
-  /** Broadcast requests. The replies include those of ARP proxies. */
+  /** The broadcast requests for the address, and their replies. These include the replies of ARP proxies. */
   readonly byBroadcast: NeighborExchange
   /** A unicast request to the announcing node. Sent only if broadcasts got no reply and its MAC is known. */
   readonly byUnicast?: NeighborExchange
@@ -143,7 +145,7 @@ export interface ResolutionObservation {
 /** The ARP or NDP requests of one attempt, and their replies. */
 export interface NeighborExchange {
   readonly requestsSent: number
-  /** In order of arrival. */
+  /** The replies, in order of arrival. */
   readonly replies: readonly ObservedReply[]
 }
 
@@ -152,7 +154,7 @@ export interface ObservedReply {
   readonly mac: string
   /** The node that has this MAC, if gossip knows it. */
   readonly node?: string
-  /** The time since the request. */
+  /** The time between the request and this reply. */
   readonly afterMs: number
 }
 
@@ -206,8 +208,8 @@ export interface PortObservation extends Omit<ConnectionAttempt, "outcome">, Ser
   /** The destination MAC. */
   readonly mac: string
   /**
-   * `looped-back`: the packet was routed to the probing node, which cannot answer itself. `no-source`: nothing was sent, because
-   * the interface has no address of that family.
+   * The result of the probe. `looped-back` means that the packet was routed to the probing node, which cannot answer
+   * itself. `no-source` means that nothing was sent, because the interface has no address of that family.
    */
   readonly outcome: ConnectionAttempt["outcome"] | "looped-back" | "no-source"
 }
@@ -233,7 +235,7 @@ export interface ReturnPathObservation {
 export interface IngressInterface {
   readonly interface: string
   readonly rpFilter: number
-  /** IPv4 prefixes, the longest first, so the first match applies. */
+  /** The return routes by IPv4 source prefix. The longest prefix comes first, so the first match applies. */
   readonly sources: readonly SourceRoute[]
   /** The number of routes that were omitted because of the size limit. */
   readonly omittedSources: number
@@ -241,9 +243,9 @@ export interface IngressInterface {
 
 /** How a node treats packets from one source prefix, and how it routes the replies. */
 export interface SourceRoute {
-  /** A route of this node, as `203.0.113.0/30`, or `0.0.0.0/0`. */
+  /** The source prefix, such as `203.0.113.0/30` or `0.0.0.0/0`. It is the destination of one of this node's routes. */
   readonly prefix: string
-  /** Packets from this prefix pass the reverse path filter of the interface. */
+  /** True if packets from this prefix pass the reverse path filter of the interface. */
   readonly accepted: boolean
   /** The interface of the return route. Absent if there is no route. */
   readonly returnInterface?: string
@@ -281,7 +283,7 @@ export interface ObservedSession {
   readonly address: string
   readonly port: number
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
-  /** Unix milliseconds of the last change of `state`. */
+  /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
   /** The times of the last session loss and the last password change, in Unix milliseconds. */
   readonly lostMs?: number
@@ -296,21 +298,21 @@ export interface ObservedSession {
     readonly code: number
     readonly subcode: number
     readonly text: string
-    /** Unix milliseconds. */
+    /** The time of the NOTIFICATION, in Unix milliseconds. */
     readonly atMs: number
   }
   /** The route to the peer, if there is one. */
   readonly path?: { readonly interface: string; readonly gateway?: string }
-  /** Present only while the session is down. */
+  /** The results of test connections to the peer. They are present only while the session is down. */
   readonly attempts?: SessionAttempts
 }
 
-/** Unsigned half-open connections to a peer. Its BGP process does not see them. */
+/** Half-open test connections to a BGP peer, without TCP MD5 or TCP-AO. Its BGP process does not see them. */
 export interface SessionAttempts {
-  /** From the node's address to the BGP port. */
+  /** The attempt from the node's address to the peer's BGP port. */
   readonly unsigned: ProbeResult<ConnectionAttempt>
-  /** To the BGP port from an address that is not a configured neighbor: a second address, or the link-local one. */
+  /** The attempt to the BGP port from an address that the peer does not know: a second one, or the link-local one. */
   readonly fromOtherAddress: ProbeResult<ConnectionAttempt & { readonly from: string }>
-  /** To a closed port, which shows whether the peer is reachable. */
+  /** The attempt to a closed port, which shows whether the peer is reachable at all. */
   readonly toClosedPort: ProbeResult<ConnectionAttempt & { readonly port: number }>
 }

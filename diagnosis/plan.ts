@@ -61,7 +61,10 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
   return { leader, resolvers, nextHops, announcers, probeNames }
 }
 
-/** Prefers nodes that could announce the address: they are on its segment. Their order differs by address, which spreads the load. */
+/**
+ * Selects the nodes that send ARP and NDP requests. It prefers nodes that could announce the address, because they are
+ * on its segment. Their order differs by address, which spreads the load.
+ */
 function resolversFor(
   { announced, pool }: DiagnosisInput,
   leader: string,

@@ -9,8 +9,8 @@ export interface CheckOutcome {
   /** What was observed, or why nothing could be. One statement, without a final period. */
   readonly message: string
   /**
-   * Set on an `unknown` check that no probe from inside the cluster can decide, as a noun phrase: "UDP port 53".
-   * The summary names it, and it does not prevent the state `works`.
+   * What no probe from inside the cluster can decide, as a noun phrase such as "UDP port 53". Only an `unknown` check
+   * has it. The summary names it, and it does not prevent the state `works`.
    */
   readonly untestable?: string
 }
@@ -18,7 +18,7 @@ export interface CheckOutcome {
 /** The verdict over a set of checks. The lists have no duplicates. */
 export interface CheckSummary {
   readonly state: "works" | "broken" | "unknown"
-  /** 0 for `works`, 2 for `broken`, 1 for `unknown`. */
+  /** The command's exit code: 0 for `works`, 2 for `broken`, and 1 for `unknown`. */
   readonly exitCode: number
   /** Messages of the failed checks. */
   readonly failed: readonly string[]

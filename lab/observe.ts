@@ -10,10 +10,10 @@ export interface LabState {
 
 export interface ObservedService {
   readonly name: string
-  /** A dual-stack Service has one entry for each address. */
+  /** One address of the Service. A dual-stack Service has one entry for each address. */
   readonly ip: string | undefined
   readonly pool: string | undefined
-  /** The node in the client's neighbor cache. Only for layer 2 addresses. */
+  /** The node whose MAC the client's neighbor cache has for the address. Only layer 2 addresses have one. */
   readonly arp: string | undefined
   /** The response body or the error message. */
   readonly answer: string | undefined

@@ -11,11 +11,11 @@ export type NamespaceAccess =
 const userNamespaceVariable = "TROUPE_LAB_USER_NAMESPACE"
 const userNamespaceFlags = ["--map-root-user", "--mount"]
 
-/** `ip netns` needs a writable /run/netns. */
+/** A shell command that provides a writable /run/netns, which `ip netns` needs. */
 const mountNetnsDirectory =
   "if mkdir -p /run/netns 2>/dev/null; then mount -n -t tmpfs lab /run/netns; else mount -n -t tmpfs lab /run; fi"
 
-/** Tries each kernel feature that the lab needs. Its objects vanish with its mount namespace. */
+/** A shell script that tries each kernel feature that the lab needs. Its objects vanish with its mount namespace. */
 const trial = `${mountNetnsDirectory}
 unshare --net ip netns add trial
 ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'`

@@ -112,7 +112,7 @@ export async function requestProbe(
   ) as Observations
 }
 
-/** A probe may have to wait for the speaker's ARP rate limit. */
+/** The timeout of a probe request. It is long, because a probe may have to wait for the speaker's ARP rate limit. */
 const probeTimeoutMs = 30_000
 
 /** Returns the frames captured since the last request with the same `id`. */

@@ -13,7 +13,7 @@ import { readTail, withTruncationNote } from "./log-text.ts"
 /** A controller or speaker Pod. */
 export interface DaemonPod {
   readonly name: string
-  /** Empty until the Pod is scheduled. */
+  /** The Pod's node. It is empty until the Pod is scheduled. */
   readonly node: string
   readonly component: "controller" | "speaker"
   readonly containers: readonly string[]

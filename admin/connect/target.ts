@@ -14,7 +14,7 @@ export type ResourceType = keyof typeof resourceTypeNames
 /** The resource that a command's arguments select. Both fields are absent if there are no arguments. */
 export interface CommandTarget {
   readonly type?: ResourceType
-  /** NAME, NAMESPACE/NAME or an IP address. */
+  /** The resource's NAME, NAMESPACE/NAME or IP address. */
   readonly name?: string
 }
 

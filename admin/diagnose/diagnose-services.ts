@@ -22,7 +22,7 @@ export interface DiagnoseRequest extends ClusterOptions {
   readonly lbClass?: string
   /** The address of a client. */
   readonly from?: string
-  /** Set to false to read state only. */
+  /** Whether to probe the network. If it is false, the diagnosis only reads the cluster's state. */
   readonly probe?: boolean
   /** Ends the probes early. The Services that are left have the state `unknown`. */
   readonly signal?: AbortSignal

@@ -24,7 +24,7 @@ export interface GatherRequest {
   readonly installNamespace: string
   readonly lbClass?: string | undefined
   readonly client?: Ip | undefined
-  /** Set if only this Service is of interest. */
+  /** The only Service that the speakers are asked about. If it is undefined, all Services are of interest. */
   readonly service?: ServiceKey | undefined
 }
 
@@ -90,7 +90,10 @@ export async function gatherCluster(
   })
 }
 
-/** No check depends on ServiceCIDRs, and speakers that responded have reported their sessions. */
+/**
+ * Returns false for a list error that does not affect the diagnosis. No check depends on ServiceCIDRs, and
+ * BGPSessionStates are not needed if speakers have reported their sessions.
+ */
 const isRelevant = (warning: string, hasStatuses: boolean): boolean =>
   !warning.startsWith("cannot list servicecidrs") &&
   !(hasStatuses && warning.startsWith("cannot list bgpsessionstates"))

@@ -10,7 +10,7 @@ import { requestProbe } from "../connect/debug-client.ts"
 
 /** Minimum time between a node's ARP or NDP packets. It also keeps probes below the speaker's 10 requests a second. */
 const packetIntervalMs = 150
-/** Bounds the queue at the speaker's own rate limit. */
+/** The maximum number of Services that one node probes at a time. It bounds the queue at the speaker's rate limit. */
 const maxServicesPerNode = 4
 const maxBusyRetries = 5
 

@@ -8,7 +8,7 @@ import { getObjectId, isMetalLBResource, metallbGroup } from "./objects.ts"
 
 /** An error or warning about one field of an object. */
 export interface ObjectError {
-  /** `spec.addresses[0]`; empty for the object itself. */
+  /** The path of the field, such as `spec.addresses[0]`. It is empty for the object itself. */
   readonly path: string
   readonly text: string
 }
@@ -16,7 +16,7 @@ export interface ObjectError {
 export interface ObjectCheck {
   readonly errors: readonly ObjectError[]
   readonly warnings: readonly ObjectError[]
-  /** The object matches its schema, and can be compiled. */
+  /** True if the object matches its schema, so that it can be compiled. */
   readonly isReadable: boolean
 }
 

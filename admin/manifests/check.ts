@@ -14,7 +14,7 @@ import { findConfigurationWarnings } from "./warnings.ts"
 /** An error or warning of `troupe config check`. */
 export interface ManifestFinding {
   readonly severity: "error" | "warning"
-  /** Absent for an object from the cluster. */
+  /** The file that contains the object. Absent for an object from the cluster. */
   readonly file?: string
   readonly line?: number
   /** The affected object, such as `IPAddressPool metallb-system/blue`. */
@@ -32,7 +32,7 @@ export interface ManifestReport {
   readonly resources: number
   /** How many patches and objects with variables could not be checked fully. */
   readonly unrendered: number
-  /** In the order of files and lines. */
+  /** The errors and warnings, in the order of files and lines. */
   readonly findings: readonly ManifestFinding[]
 }
 
@@ -40,7 +40,7 @@ export interface ManifestCheckOptions {
   readonly mode: BgpMode
   /** The namespace of the installation. */
   readonly installNamespace: string
-  /** The objects include all Secrets and other objects that resources can reference. */
+  /** True if the objects include all Secrets and other objects that resources can reference. */
   readonly complete: boolean
   /** Documents that were left out. References may lead to them, so missing objects are not reported. */
   readonly unrendered?: readonly UnrenderedDocument[]

@@ -22,7 +22,7 @@ export interface ClusterObjects {
   readonly warnings: readonly string[]
 }
 
-/** Shows the cluster's IP families, since Kubernetes 1.33. */
+/** The ServiceCIDR collection, which shows the cluster's IP families. It exists since Kubernetes 1.33. */
 const serviceCidrs: Collection = {
   path: "/apis/networking.k8s.io/v1/servicecidrs",
   resource: "servicecidrs",

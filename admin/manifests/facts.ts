@@ -29,7 +29,7 @@ export interface ClusterFacts {
   readonly configuration: ConfigurationFacts
   /** Nodes with a speaker Pod that has an address. `off`: no such Pod is known, so every node counts. */
   readonly speakers: ReadonlySet<string> | "off"
-  /** The speakers run with `--ignore-exclude-lb`. */
+  /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean
   /** Resources that fail schema validation, and are ignored. */
   readonly unreadable: readonly { readonly id: ObjectId; readonly text: string }[]

@@ -3,7 +3,7 @@ import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/
 /** Identifies an object regardless of its API version. */
 export interface ObjectId {
   readonly kind: string
-  /** Empty for cluster-scoped kinds. */
+  /** The object's namespace. It is empty for cluster-scoped kinds. */
   readonly namespace: string
   readonly name: string
 }

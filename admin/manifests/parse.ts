@@ -110,7 +110,7 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
   }
 }
 
-/** YAML reads `{{ name }}` as a map whose key is a map. */
+/** Returns true if a map has a map as a key. That is how YAML reads the template expression `{{ name }}`. */
 function hasMapAsKey(document: Document): boolean {
   let isFound = false
   visit(document, { Pair: (_, { key }) => void (isFound ||= isMap(key)) })

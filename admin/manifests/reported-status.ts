@@ -54,7 +54,7 @@ interface ServiceEntry {
   readonly reported: ReportedAnnouncements
 }
 
-/** Cache by object identity. The dashboard rereads up to ten thousand objects after each change. */
+/** Caches parsed status objects by identity. The dashboard rereads up to ten thousand objects after each change. */
 const known = new WeakMap<JsonObject, ServiceEntry>()
 
 function announcementIn(object: JsonObject): ServiceEntry {

@@ -87,7 +87,7 @@ const listedFiles = ({ file, object }: Manifest, ...lists: readonly string[]): r
     lists.flatMap((list) => asArray(object[list])).map((item) => (isObject(item) ? item["path"] : item)),
   ).map((name) => path.resolve(path.dirname(file), name))
 
-/** A kustomization's namespace overrides that of its resources. */
+/** Applies the namespace of the manifest's kustomization, which overrides the manifest's own. */
 function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Manifest[]): Manifest {
   const parent = kustomizations.find((one) => listedFiles(one, "resources").includes(path.resolve(manifest.file)))
   const namespace = asString(parent?.object["namespace"])

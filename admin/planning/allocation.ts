@@ -28,7 +28,7 @@ export interface SimulatedReconcile {
 }
 
 interface SimulatedService {
-  /** Includes the status and annotations from the latest decision. */
+  /** The Service, with the status and annotations from the latest decision. */
   facts: ServiceFacts
   last: AllocationVerdict | undefined
 }
@@ -40,7 +40,7 @@ interface SimulationOptions {
   readonly objects?: ObjectSet
 }
 
-/** Stops a simulation in which Services keep requeuing each other. */
+/** The limit of reconciles per Service. It stops a simulation in which Services keep requeuing each other. */
 const maxReconcilesPerService = 50
 /** The time of simulated releases: later than any stored one. The controller removes expired records itself. */
 const nowMs = Number.MAX_SAFE_INTEGER
@@ -136,7 +136,7 @@ export class AllocationSimulator {
     return verdict
   }
 
-  /** Undefined until a configuration is valid. */
+  /** The active pools by name. Undefined until a configuration is valid. */
   get pools(): ReadonlyMap<string, Pool> | undefined {
     return this.#pools
   }

@@ -29,7 +29,7 @@ export interface PlanOptions {
 
 /** The result of `troupe plan`. */
 export interface Plan {
-  /** The API server would accept every object, and the resulting configuration is valid. */
+  /** True if the API server would accept every object, and the resulting configuration is valid. */
   readonly valid: boolean
   readonly objects: readonly ObjectChange[]
   readonly errors: readonly PlanError[]

@@ -11,7 +11,7 @@ export interface SessionView {
   readonly session: SessionReport
   /** The BFD sessions to this peer. */
   readonly bfd: readonly BfdSessionReport[]
-  /** Present only with `--routes`. */
+  /** The routes of the session. They are present only with `--routes`. */
   readonly routes?: RoutesReport
 }
 

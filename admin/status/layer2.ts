@@ -13,7 +13,7 @@ interface Answering {
   readonly nodes: readonly string[]
   readonly interfaces: string
   readonly next: readonly string[]
-  /** Set if no node announces the Service. */
+  /** The reasons why no node announces the Service. The list is empty if one does. */
   readonly reasons: readonly string[]
 }
 

@@ -22,7 +22,7 @@ export interface ServedKind {
   /** The fields that an empty object of this kind has besides `metadata`. */
   readonly empty: JsonObject
   readonly columns: readonly TableColumn[]
-  /** Replaces `columns` for custom resources. */
+  /** The `additionalPrinterColumns` of a custom resource. They replace `columns`. */
   readonly printerColumns?: readonly AdditionalPrinterColumn[]
   readonly deprecationWarning?: string
   readonly rules: KindRules
@@ -41,17 +41,19 @@ export interface KindRules {
   readonly generation?: boolean
   /** The format of object names. Default: `subdomain`. */
   readonly names?: "subdomain" | "label" | "rfc1035" | "path"
-  /** PUT of an absent object creates it. */
+  /** If true, a PUT creates an object that does not exist. */
   readonly createOnUpdate?: boolean
-  /** Rejects a PUT without a resourceVersion. */
+  /** If true, a PUT without a resourceVersion is rejected. */
   readonly versionedUpdate?: boolean
-  /** DELETE answers with the object instead of a Status. */
+  /** If true, DELETE responds with the object instead of a Status. */
   readonly deleteReturnsObject?: boolean
-  /** Writes to the main resource keep the old status. */
+  /** If true, the kind has a status subresource, and writes to the main resource keep the old status. */
   readonly statusSubresource?: boolean
   /** Fields usable in fieldSelector beside metadata.name and metadata.namespace. */
   readonly selectable?: Readonly<Record<string, (object: KubeObject) => string>>
-  /** Convert from and to the storage version, for kinds with several versions. */
+  /**
+   * Converts a stored object to this version. `encode` does the reverse. Only kinds with several versions have them.
+   */
   readonly decode?: (object: KubeObject) => KubeObject
   readonly encode?: (object: KubeObject) => KubeObject
 }

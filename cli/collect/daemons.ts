@@ -11,14 +11,14 @@ export interface CollectTarget {
 
 /** A way to send GET requests to a daemon's debug endpoint. */
 export interface DebugTransport {
-  /** `debug socket /run/…`, for error texts. */
+  /** A description of the transport for error messages, such as `debug socket /run/…`. */
   readonly name: string
   readonly get: (path: string) => Promise<DebugResult>
 }
 
 type DebugResult =
   | { readonly status: number; readonly body: string }
-  /** The daemon was not reached. */
+  /** The daemon was not reached. `failure` is the error message. */
   | { readonly failure: string }
 
 const bodyLimitBytes = 32 * 1024 * 1024
@@ -29,7 +29,7 @@ const debugPaths = {
   "readyz.txt": "/readyz",
   "actors.json": "/debug/actors",
   "status.json": "/debug/status",
-  // For `troupe history replay`.
+  // The recorded inputs of decisions are included, because `troupe history replay` needs them.
   "history.json": "/debug/history?facts=true",
   "metrics.txt": "/metrics",
 } as const

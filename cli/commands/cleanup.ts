@@ -29,7 +29,9 @@ interface Leftover {
 
 const isOwn = (name: unknown): boolean => asString(name).startsWith(`${apiGroup}/`)
 const leaseName = "troupe-controller"
-/** An older Lease has no running holder. The leader renews it every few seconds, and releases it when it stops. */
+/**
+ * The age after which a Lease has no running holder. The leader renews it every few seconds, and releases it on exit.
+ */
 const staleMs = 60_000
 
 /**

@@ -189,7 +189,7 @@ async function readObjects(cluster: Cluster, { namespace, errors }: CollectConte
   return lists
 }
 
-// YAML is easier to read, but too slow to write for large lists.
+// The maximum number of objects in a YAML file. YAML is easier to read than JSON, but too slow for large lists.
 const yamlUpTo = 500
 
 async function addObjects(collecting: CollectContext, file: string, items: readonly JsonObject[]): Promise<void> {
@@ -256,7 +256,10 @@ function filesIn(directory: string, ending: string): readonly string[] {
   }
 }
 
-/** A speaker's health port listens on the node's loopback address, so only port forwarding can reach it. */
+/**
+ * Returns the ways to reach a daemon's Pod. A speaker's health port listens on the node's loopback address, so only
+ * port forwarding can reach it.
+ */
 const daemonOf =
   (cluster: Cluster, namespace: string) =>
   ({ name, component, healthPort }: DaemonPod): CollectTarget => ({

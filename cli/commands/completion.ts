@@ -2,7 +2,7 @@ import { UsageError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 
-/** Each script calls `troupe __complete`, and falls back to file names. */
+/** The completion script of each shell. Each calls `troupe __complete`, and falls back to file names. */
 const scripts: Readonly<Record<string, string>> = {
   bash: `_troupe() {
   local IFS=$'\\n'

@@ -20,7 +20,7 @@ export interface StateOptions extends ClusterOptions {
 }
 
 export interface PlanCommandOptions extends StateOptions {
-  /** For Services whose manifest names no namespace. */
+  /** The namespace for Services whose manifest names none. */
   readonly namespace?: string
   readonly troupeNamespace?: string
   readonly filename: readonly string[]
@@ -68,7 +68,7 @@ function withNamespace(manifest: Manifest, namespace: string): Manifest {
   return { ...manifest, object: { ...object, metadata: { namespace, ...getObjectAt(object, "metadata") } } }
 }
 
-/** Throws the first error, because a plan of only some files would mislead. */
+/** Throws the first error, if any. A plan of only the valid files would mislead. */
 function throwFirst([error]: readonly FileError[]): void {
   if (error) throw new UserError(`${error.file}:${error.line}: ${error.text}`)
 }

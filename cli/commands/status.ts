@@ -28,7 +28,7 @@ export interface StatusOptions extends DaemonOptions, WaitOptions {
 interface Report {
   readonly statuses: readonly SpeakerStatus[]
   readonly checks: readonly CheckOutcome[]
-  /** Names what was checked. */
+  /** A description of what was checked, for the summary line. */
   readonly scope: string
 }
 

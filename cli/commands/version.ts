@@ -18,7 +18,7 @@ export interface VersionOptions extends DaemonOptions {
 interface Running {
   readonly component: string
   readonly version: string
-  /** Node names for speakers, and Pod names for controllers. */
+  /** Where the daemons of this version run: node names for speakers, and Pod names for controllers. */
   readonly locations: readonly string[]
 }
 

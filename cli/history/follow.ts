@@ -7,7 +7,7 @@ import { isStructuredOutput, printStreamItem } from "../output.ts"
 
 const waitSeconds = 20
 const retryMs = 2_000
-/** Entries are buffered this long, so that those of different nodes can be sorted. */
+/** How long history entries are buffered, so that those of different nodes can be sorted. */
 const gatherMs = 200
 
 interface Following {

@@ -15,7 +15,7 @@ export interface BehaviorCheckInput {
   readonly objects: readonly JsonObject[]
   readonly facts: ClusterFacts
   readonly speaker: Workload
-  /** The speakers take over BGP, and no FRR remains. */
+  /** True if the speakers will use the built-in BGP after the migration, so that no FRR remains. */
   readonly usesBuiltInBgp: boolean
 }
 

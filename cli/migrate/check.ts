@@ -17,10 +17,10 @@ import { checkHelmValues } from "./values.ts"
 
 /** The result of `troupe migrate check`. */
 export interface MigrationCheck {
-  /** Absent if neither MetalLB nor Troupe is installed. */
+  /** The installation that was found. Absent if neither MetalLB nor Troupe is installed. */
   readonly installed?: DetectedInstallation
   readonly findings: readonly MigrationFinding[]
-  /** False if an action is required first, or something would be lost. */
+  /** True if the migration can start: no action is required first, and nothing would be lost. */
   readonly ready: boolean
   /** The next command to run, or instructions in several lines. */
   readonly next: string

@@ -7,7 +7,10 @@ export class NameSanitizer {
   /** MetalLB's message for each changed name. */
   readonly changes: string[] = []
 
-  /** @throws {ConversionError} if the name contains no letter. */
+  /**
+   * Converts a name as MetalLB's converter does.
+   * @throws {ConversionError} if the name contains no letter.
+   */
   fixed(kind: Named, name: string): string {
     if (/^[a-z][-a-z0-9]{0,61}[a-z0-9]$/.test(name)) return name
     const plain = name.slice(0, 63).toLowerCase().replaceAll("_", "-")

@@ -60,7 +60,7 @@ export function findHelmRelease(secrets: readonly JsonObject[], name: string): H
   }
 }
 
-/** Helm stores gzipped JSON in base64, and the Secret adds its own base64. */
+/** Decodes a release from its Secret. Helm stores gzipped JSON in base64, and the Secret adds its own base64. */
 function decodeRecord(data: string): JsonObject {
   try {
     const packed = Buffer.from(Buffer.from(data, "base64").toString("latin1"), "base64")
@@ -71,8 +71,9 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Helm stores a parent's values merged with the defaults of its subcharts, so the two cannot be told apart. Where Troupe's
- * default differs, assume that the parent does not set the key. That reports a change too many rather than too few.
+ * Removes the defaults of MetalLB's chart that differ from Troupe's. Helm stores a parent's values merged with the
+ * defaults of its subcharts, so the two cannot be told apart. Where Troupe's default differs, assume that the parent
+ * does not set the key. That reports a change too many rather than too few.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

@@ -70,7 +70,7 @@ export const getHelmValueKeys = (component: MetallbComponent): Readonly<Record<s
 /** The input of Troupe's chart. */
 export interface HelmChartInput {
   readonly releaseName: string
-  /** `metallb`, or the alias of the subchart. */
+  /** The chart's name: `metallb`, or the alias of the subchart. */
   readonly chartName: string
   readonly values: JsonObject
 }

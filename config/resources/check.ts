@@ -9,7 +9,7 @@ export interface SchemaProblem {
   readonly rule: string
 }
 
-/** Limits the report, because a list may have a hundred thousand invalid items. */
+/** The maximum number of reported problems. A list may have a hundred thousand invalid items. */
 const maxProblems = 10
 
 /**

@@ -21,7 +21,7 @@ export interface FrrFilesOptions {
   readonly hostname: string
   /** Log level in FRR's syntax. */
   readonly logLevel: string
-  /** Changes within this time cause one reload. */
+  /** The debounce time. All changes within this time cause a single reload. */
   readonly debounceMs: number
   /** Runs a command on bgpd's VTY socket. */
   readonly query: (command: string) => Promise<Result<string, string>>
@@ -55,7 +55,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   /** The configuration that was last passed to the reloader. */
   let written: { readonly text: string; readonly configuration: FrrConfiguration } | undefined
   let active: FrrConfiguration | undefined
-  /** A reload is in progress. */
+  /** True while a reload of FRR is in progress. */
   let isReloading = false
   let before: ReloadStatus | undefined = readReloadStatus(files.status)
   let cancelWrite: (() => void) | undefined

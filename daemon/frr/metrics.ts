@@ -13,7 +13,7 @@ import type { FrrDaemon } from "./vty.ts"
 /** Runs a VTY command on an FRR daemon, and returns its output. */
 export type FrrQuery = (daemon: FrrDaemon, command: string) => Promise<Result<string, string>>
 
-/** FRR reports no port for a disconnected session. */
+/** The port in the metrics of a disconnected session, for which FRR reports none. */
 const defaultPort = 179
 
 /** Exports FRR's counters under MetalLB's metric names. A daemon that does not respond is logged and skipped. */

@@ -7,7 +7,7 @@ export interface FrrNeighbour {
   /** The peer's address, or the interface of an unnumbered peer. */
   readonly at: string
   readonly vrf?: string
-  /** Absent while there is no connection. */
+  /** The neighbor's TCP port. Absent while there is no connection. */
   readonly port?: number
   readonly session: FrrSession
 }

@@ -1,9 +1,9 @@
 import type { SessionReport } from "../../actors/session/messages.ts"
 import type { ClientClock } from "../../kubernetes/client/time.ts"
 
-/** The peers reach FRR a moment after the speaker has its configuration. */
+/** The minimum wait before the speaker is ready. FRR learns of the peers a moment after the speaker does. */
 const minWaitMs = 1_000
-/** A rolling update does not wait longer than this for an unreachable router. */
+/** The maximum wait for BGP sessions, so that an unreachable router does not block a rolling update. */
 const maxWaitMs = 30_000
 
 /**

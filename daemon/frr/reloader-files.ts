@@ -8,7 +8,7 @@ export interface ReloaderFiles {
   readonly pid: string
   readonly lock: string
   readonly status: string
-  /** Holds the last reload error. frr-k8s's reloader writes it, MetalLB's does not. */
+  /** The path of the file with the last reload error. frr-k8s's reloader writes it, and MetalLB's does not. */
   readonly lastError: string
 }
 
@@ -39,7 +39,7 @@ export function signalReloader(pidFile: string, processes = "/proc"): Result<voi
 }
 
 export interface ReloadStatus {
-  /** Identifies the reload, even if two end in the same second. */
+  /** The timestamp in the status file and the file's mtime. They tell apart two reloads that end in the same second. */
   readonly written: string
   readonly outcome: "success" | "failure" | "unreadable"
 }

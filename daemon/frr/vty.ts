@@ -3,7 +3,7 @@ import path from "node:path"
 import { err, ok, type Result } from "../../common/result.ts"
 
 const timeoutMs = 5_000
-/** The output for a thousand neighbors takes about 5 MB. */
+/** The size limit of a response from FRR. The output for a thousand neighbors takes about 5 MB. */
 const maxResponseBytes = 64 * 1024 * 1024
 
 export type FrrDaemon = "watchfrr" | "zebra" | "bgpd" | "bfdd" | "staticd"
@@ -35,7 +35,7 @@ export function queryFrr(directory: string, daemon: FrrDaemon, command: string):
       const tail = Buffer.concat(parts.slice(-4)).subarray(-4)
       if (tail.length < 4 || tail.readUIntBE(0, 3) !== 0) return
       const text = Buffer.concat(parts).subarray(0, -4).toString()
-      // Status 1 is a warning, for example that there are no neighbors.
+      // Status 1 is not an error. It is a warning, for example that there are no neighbors.
       if (tail[3] !== 0 && tail[3] !== 1) return end(err(text.trim()))
       if (commands.length === 0) return end(ok(text))
       parts = []

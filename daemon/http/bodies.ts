@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http"
 
 interface PendingBody {
   bytes: number
-  /** Aborts the read. Undefined once the body is complete. */
+  /** Aborts the read of this body. Undefined once the body is complete. */
   drop: (() => void) | undefined
 }
 
@@ -22,7 +22,7 @@ const timeoutMs = 10_000
 export class BodyReader {
   readonly #budgetBytes: number
   readonly #refused: (reason: "bodies" | "body-late") => void
-  /** The oldest first. */
+  /** The request bodies that are being read, oldest first. */
   readonly #readings = new Set<PendingBody>()
   #heldBytes = 0
 

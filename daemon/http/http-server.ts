@@ -15,8 +15,8 @@ const handshakeTimeoutMs = 10_000
 const headersTimeoutMs = 5_000
 const requestTimeoutMs = 10_000
 /**
- * Longer than the 90 s idle timeout of the API server and Prometheus. If we closed first, we could race with a webhook
- * call, which is not retried.
+ * How long an idle connection stays open. It exceeds the 90 s of the API server and Prometheus. If we closed first, we
+ * could race with a webhook call, which is not retried.
  */
 const keepAliveTimeoutMs = 100_000
 /** Interval of Node's check for timed-out connections. */

@@ -25,7 +25,7 @@ export class HttpPorts {
     this.#retryMs = retryAfterMs
   }
 
-  /** `opened` is called each time the port has been opened. */
+  /** Opens a port in the background, and retries after failures. Calls `opened` each time the port has been opened. */
   keepOpen(
     name: string,
     open: () => Promise<Result<HttpServer, string>>,

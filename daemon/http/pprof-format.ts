@@ -2,9 +2,9 @@ import * as pprof from "pprof-format"
 
 /** One call stack with what was measured in it. */
 export interface StackSample {
-  /** The innermost frame first. */
+  /** The frames of the call stack, innermost first. */
   readonly frames: readonly StackFrame[]
-  /** One for each of the profile's value types. */
+  /** The measured values, one for each of the profile's value types. */
   readonly values: readonly number[]
 }
 

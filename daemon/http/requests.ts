@@ -1,9 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 
-/** Node can deliver a client's next request just before it reports the previous response as finished. */
+/**
+ * The limit of open requests on one HTTP/1 connection. It is two, because Node can deliver the next request just before
+ * it reports the previous response as finished.
+ */
 const maxPerConnection = 2
-/** Only HTTP/2 streams can exceed this, because a port has at most 500 connections. */
+/** The limit of open requests on one port. Only HTTP/2 streams can exceed it: a port has at most 500 connections. */
 const maxOpen = 1_000
 const maxUnsentBytes = 16 * 1024 * 1024
 

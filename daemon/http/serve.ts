@@ -30,7 +30,7 @@ export interface RequestHead {
 }
 /** A request with its body. */
 export interface HandlerRequest extends RequestHead {
-  /** Empty on ports that accept no bodies. */
+  /** The request body. It is empty on ports that accept no bodies. */
   readonly body: string
 }
 /** Handles a request, or returns undefined to pass it to the next handler. */
@@ -75,7 +75,7 @@ export type HttpListenAddress =
       readonly host: string
       readonly port: number
       readonly tls?: ServerTls
-      /** If absent, requests with a body are refused. */
+      /** The limits for request bodies. If they are absent, requests with a body are refused. */
       readonly bodies?: BodyRules
     }
   | { readonly socket: string }

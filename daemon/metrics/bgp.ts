@@ -83,7 +83,7 @@ function byPeer<Session extends BgpSessionCounters>(sessions: readonly Session[]
   const groups = Map.groupBy(sessions, ({ address, port, transport }) =>
     JSON.stringify([`${address}:${port}`, transport.vrf ?? "default"]),
   )
-  /** Omits the sample if `value` returns undefined. */
+  /** Returns one sample for each group of sessions, except where `value` returns undefined. */
   const samples = (value: (group: readonly Session[]) => number | undefined): MetricSamples =>
     [...groups].flatMap(([key, group]) => {
       const one = value(group)

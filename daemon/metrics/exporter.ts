@@ -2,10 +2,10 @@ import type { Histogram } from "../../common/work-meter.ts"
 
 /** Collects the metrics of one scrape. Values are read from the actors each time. */
 export interface MetricsExporter {
-  /** Each sample lists its label values in the order of `labels`. */
+  /** Exports a gauge. Each sample lists its label values in the order of `labels`. */
   readonly gauge: (name: string, help: string, labels: readonly string[], samples: MetricSamples) => void
   readonly counter: (name: string, help: string, labels: readonly string[], samples: MetricSamples) => void
-  /** All samples have the same bounds. */
+  /** Exports a histogram. All samples must have the same bucket bounds. */
   readonly histogram: (name: string, help: string, labels: readonly string[], samples: HistogramSamples) => void
 }
 

@@ -14,7 +14,10 @@ function watchProcess(): prom.Registry {
   return registry
 }
 
-/** prom-client's 10 ms would cost 0.5 % of a core, more than an idle daemon uses otherwise. */
+/**
+ * The sampling interval of the event loop lag. prom-client's default of 10 ms would cost 0.5 % of a core, more than an
+ * idle daemon uses otherwise.
+ */
 const sampleIntervalMs = 100
 
 /** Replaces prom-client's event loop metrics. The sampling interval is subtracted from the lag. */

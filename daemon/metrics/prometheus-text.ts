@@ -46,7 +46,7 @@ class PrecomputedHistogram extends prom.Histogram {
 }
 type Labels = Readonly<Record<string, string>>
 
-/** Prometheus buckets are cumulative. */
+/** Converts a histogram to Prometheus samples, whose buckets are cumulative. */
 function linesOf(name: string, labels: Labels, { bounds, counts, sum }: Histogram) {
   let below = 0
   const buckets = counts.map((count, i) => {

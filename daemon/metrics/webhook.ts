@@ -2,7 +2,7 @@ import { createHistogram } from "../../common/work-meter.ts"
 import type { MetricsExporter } from "./exporter.ts"
 import type { HandlerResponse, HttpHandler, RequestHead } from "../http/serve.ts"
 
-/** The Prometheus client's default bounds, in seconds: controller-runtime's for webhooks. */
+/** The latency buckets in seconds. Like controller-runtime's webhooks, they use the Prometheus client's defaults. */
 const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
 export interface InstrumentedWebhooks {

@@ -9,7 +9,7 @@ import { createRealTimeSwitch, type RealTimeThread } from "./real-time.ts"
 import { createThreadLog } from "./thread.ts"
 
 export interface BfdThreadConfig extends RealTimeThread {
-  /** From `createDescriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
+  /** The table of open sockets, from `createDescriptorTable()`. A restarted thread closes those of its predecessor. */
   readonly descriptors: SharedArrayBuffer
 }
 

@@ -8,7 +8,7 @@ import { createRealTimeSwitch, type RealTimeThread } from "./real-time.ts"
 import { createThreadLog } from "./thread.ts"
 
 export interface Layer2ThreadConfig extends Layer2Config, RealTimeThread {
-  /** From `createDescriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
+  /** The table of open sockets, from `createDescriptorTable()`. A restarted thread closes those of its predecessor. */
   readonly descriptors: SharedArrayBuffer
 }
 

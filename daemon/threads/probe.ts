@@ -8,7 +8,7 @@ import { serveThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 export interface ProbeThreadConfig extends ObserverConfig, CommonThreadConfig {
-  /** From `createDescriptorTable()`. Lets a restarted thread close the sockets of its predecessor. */
+  /** The table of open sockets, from `createDescriptorTable()`. A restarted thread closes those of its predecessor. */
   readonly descriptors: SharedArrayBuffer
 }
 

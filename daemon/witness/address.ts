@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** Address and credentials of the Redis witness. */
+/** The address and credentials of the witness: a Redis server in which speakers record the addresses they announce. */
 export interface WitnessAddress {
   /** The URL without credentials, for display. */
   readonly displayUrl: string

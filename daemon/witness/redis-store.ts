@@ -11,7 +11,7 @@ import { claimLuaScript } from "./script.ts"
 import type { WitnessAddress } from "./address.ts"
 
 const addressesPerScript = 64
-/** The epoch counter must outlive every claim, including those of partitioned nodes. */
+/** The lifetime of an address's epoch counter in Redis. It must outlive every claim, even one of a partitioned node. */
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000
 const commandWithinMs = 1500

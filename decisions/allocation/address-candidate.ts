@@ -13,7 +13,7 @@ export type ProbeStatus = { readonly kind: "free" } | { readonly kind: "conflict
 /** The facts about an address that a pool must consider before it assigns the address. Empty if there are none. */
 export interface Reservation {
   readonly retention?: Retention
-  /** Another use of the address, such as "the address of node n1". */
+  /** A description of another use of the address, such as "the address of node n1". */
   readonly knownUse?: string
   readonly probe?: ProbeStatus
 }

@@ -69,7 +69,10 @@ function* assignRequested(
   return yield* assignAddresses(context, addresses)
 }
 
-/** As in MetalLB, IPv4 comes first in a dual-stack assignment, regardless of `ipFamilies`. */
+/**
+ * Returns the family combinations that a Service accepts. As in MetalLB, IPv4 comes first in a dual-stack assignment,
+ * regardless of `ipFamilies`.
+ */
 function familyOptions(family: StackFamily, { ipFamilyPolicy, ipFamilies }: ServiceFacts): FamilyOptions {
   if (family !== "dual") return [[family]]
   if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]

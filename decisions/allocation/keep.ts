@@ -15,7 +15,7 @@ import { requestsOneOf, canAddFamily, parseRequestedAddresses, getRequestedPool,
 
 export type KeepAddressesResult =
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
-  /** The Service has no address, or cannot keep it. */
+  /** The Service needs new addresses, because it has none or cannot keep them. */
   | { readonly kind: "needs" }
   | { readonly kind: "settled"; readonly conclusion: AllocationResult }
 

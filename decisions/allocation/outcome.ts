@@ -15,15 +15,15 @@ export interface AllocationOutcome extends AllocationResult {
   /** The desired `AddressAssigned` condition. Undefined removes it. */
   readonly condition: ServiceCondition | undefined
   readonly events: readonly PendingEvent[]
-  /** The Service must be updated. Events are sent only in this case. */
+  /** True if the Service must be updated. Events are sent only in this case. */
   readonly hasChanged: boolean
 }
 
 /** The addresses that a Service should have. */
 export interface AllocationResult {
   /**
-   * `assigned`: the Service has its addresses. `waiting`: its request is not met. `not-wanted`: it is not a
-   * LoadBalancer.
+   * The allocation state of the Service. `assigned`: the Service has its addresses. `waiting`: its request is not met.
+   * `not-wanted`: it is not a LoadBalancer.
    */
   readonly state: "assigned" | "waiting" | "not-wanted"
   /** The desired `status.loadBalancer.ingress`. */
@@ -32,7 +32,7 @@ export interface AllocationResult {
    * The pool's name, or two names separated by a comma. If it is absent despite addresses, the status stays unchanged.
    */
   readonly pool?: string
-  /** The Service must be requeued when another one releases an address or port. */
+  /** True if the Service must be requeued when another Service releases an address or port. */
   readonly isWaitingForRelease: boolean
 }
 
@@ -127,7 +127,10 @@ function warningFor(reason: AllocationReason): readonly PendingEvent[] {
   return [{ type: "Warning", reason: "AddressNotProbed", message: describeAllocationReason(reason) }]
 }
 
-/** Warns about deprecated annotations. Does so only on a change, or every reconcile would repeat the warning. */
+/**
+ * Returns the warnings about deprecated annotations. There are none unless the Service changes, or every reconcile
+ * would repeat them.
+ */
 const deprecations = ({ annotations }: ServiceFacts, hasChanged: boolean): readonly PendingEvent[] =>
   Object.keys(hasChanged ? annotations : {})
     .filter((key) => key.startsWith(deprecatedAnnotationPrefix))

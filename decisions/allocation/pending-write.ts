@@ -8,7 +8,7 @@ import { poolAnnotation } from "./request.ts"
 export interface PendingWrite {
   readonly uid: string
   readonly desired: DesiredServiceStatus
-  /** The API server has accepted the write. */
+  /** True once the API server has accepted the write. */
   readonly written: boolean
   /** Resource versions known to precede the write. */
   readonly basedOn: readonly string[]

@@ -14,7 +14,7 @@ export interface SharingConstraints {
   readonly key: ServiceKey
   /** The Service's ports, such as `TCP/80`. */
   readonly ports: readonly string[]
-  /** Two Services share an address only under the same non-empty key. */
+  /** The value of the annotation `allow-shared-ip`. Services share an address only under the same non-empty key. */
   readonly sharing: string
   /** The Pod selector if `externalTrafficPolicy` is Local, otherwise empty. Services that share an address must agree on it. */
   readonly backend: string
@@ -40,7 +40,7 @@ interface AddressUsers {
 
 /** Modifies a request to a pool. */
 export interface AssignOptions {
-  /** Returns the result without changing anything. */
+  /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
   /** Refuses excluded and conflicting addresses, and with `requireProbe` unprobed ones. `except` lists exempt addresses. */
   readonly checkNew?: { readonly except: readonly Ip[]; readonly requireProbe: boolean }

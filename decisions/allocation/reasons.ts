@@ -16,7 +16,10 @@ export type AllocationRefusal =
       readonly reasons: "namespace" | "labels"
       readonly allocation: PoolAllocation
     }
-  /** `key`: the sharing keys differ or are missing. `pods`: the traffic policies or selectors differ. */
+  /**
+   * The Service cannot share the address with `others`. `reasons` is `key` if the sharing keys differ or are missing,
+   * and `pods` if the traffic policies or selectors differ.
+   */
   | {
       readonly kind: "sharing-conflict"
       readonly service: ServiceKey
@@ -24,7 +27,7 @@ export type AllocationRefusal =
       readonly reasons: "key" | "pods"
     }
   | { readonly kind: "port-in-use"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
-  /** `free` lists the families that the pool could still serve. */
+  /** The pool has no free address of a wanted family. `free` lists the families that it could still serve. */
   | {
       readonly kind: "pool-exhausted"
       readonly pool: string
@@ -81,7 +84,7 @@ export type AllocationReason =
       readonly pool: string
       readonly method: AssignmentMethod
     }
-  /** A text in `cause` or `use` completes the sentence "192.0.2.1 is …". */
+  /** The Service did not get its retained address back. A text in `cause` completes the sentence "192.0.2.1 is …". */
   | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: string }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }

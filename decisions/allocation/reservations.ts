@@ -17,7 +17,10 @@ export interface AllocationHints {
   readonly retained?: readonly Ip[]
   /** Known uses of the retained, requested and current addresses. */
   readonly knownUses?: AddressesInUse
-  /** `required`: wait for a probe where the pool asks for one. `timed-out`: no speaker responded. Absent in a simulation. */
+  /**
+   * Whether new addresses wait for a conflict probe. With `required` they do, if the pool asks for probes. `timed-out`
+   * means that no speaker responded. Absent in a simulation.
+   */
   readonly probing?: "required" | "timed-out"
 }
 

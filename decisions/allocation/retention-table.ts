@@ -22,7 +22,7 @@ const replacementGraceMs = 60_000
 /** The last addresses of each Service, by namespace and name. Times are Unix milliseconds. */
 export class RetentionTable {
   readonly retentionMs: number
-  /** Incremented on every change. */
+  /** A counter that is incremented on every change of the table. */
   revision = 0
   /** Number of records dropped because of the size limit. */
   evictions = 0
@@ -31,7 +31,10 @@ export class RetentionTable {
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
 
-  /** With `retentionMs` 0 the table stays empty. `onChange` is called when the retention of an address may have changed. */
+  /**
+   * Creates an empty table. With `retentionMs` 0 it stays empty. `onChange` is called when the retention of an address
+   * may have changed.
+   */
   constructor(retentionMs: number, onChange: (address: Ip) => void) {
     this.retentionMs = retentionMs
     this.#onChange = onChange

@@ -38,5 +38,5 @@ export class TombstoneMap<K, V extends object | string | true> {
   }
 }
 
-/** Smaller maps are not compacted. */
+/** The minimum number of slots for compaction. Smaller maps are not compacted. */
 const minSlots = 64

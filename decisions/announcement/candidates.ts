@@ -34,7 +34,7 @@ export type ExclusionReason =
 
 /** The inputs of one election. */
 export interface ElectionContext {
-  /** The election hashes the first address. The elected node announces all of them. */
+  /** The addresses to elect a node for. The election hashes the first one, and the elected node announces all. */
   readonly ips: readonly [Ip, ...Ip[]]
   /**
    * All L2Advertisements that select the Service, including those that do not select this node, so that all speakers
@@ -43,7 +43,9 @@ export interface ElectionContext {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpoints | undefined
-  /** Ranks nodes with ready local endpoints first. Empty while a MetalLB speaker is a gossip member. */
+  /**
+   * The local endpoints by which nodes with a ready one rank first. Empty while a MetalLB speaker is a gossip member.
+   */
   readonly preferred: Pick<ElectionPrecedence, "local">
   /** The node that has one of the addresses as its own. Undefined while a MetalLB speaker is a gossip member. */
   readonly owner: string | undefined
@@ -53,16 +55,16 @@ export interface ElectionContext {
 
 /** The input of the joint election for Services that share an address. */
 export interface SharedAddress {
-  /** The addresses of all Services. The first is hashed in the election. */
+  /** The addresses of all Services that share the election. The election hashes the first one. */
   readonly ips: readonly [Ip, ...Ip[]]
-  /** The first few Services, sorted, for messages. */
+  /** The keys of the first few sharing Services, sorted. They are used in messages. */
   readonly services: readonly ServiceKey[]
   readonly local: LocalEndpoints
 }
 
 /** Widens an election to other Services, or narrows it to some nodes. */
 export interface ElectionScope {
-  /** Set if the Service shares its address. Otherwise it has its own election. */
+  /** The joint election of the Services on a shared address. If it is undefined, the Service has its own election. */
   readonly shared?: SharedAddress | undefined
   /** Restricts the election to these nodes. If undefined, all nodes are considered and listed in the reasons. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined

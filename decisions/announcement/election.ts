@@ -9,9 +9,9 @@ export interface RankedCandidate {
   readonly unserved?: number
   /** Number of Services that need a local endpoint and have only terminating ones on this node. Default 0. */
   readonly terminating?: number
-  /** With the policy `sticky`, the epoch in which the node claimed the address. The highest epoch wins. */
+  /** The epoch in which the node claimed the address, under the election policy `sticky`. The highest epoch wins. */
   readonly claim?: number
-  /** The node's position in the `spread` order, from 0. */
+  /** The node's position, from 0, among the nodes that the election policy `spread` prefers for the address. */
   readonly place?: number
   /** Sum of the preference weights of the matching advertisements. */
   readonly score: number

@@ -18,7 +18,7 @@ import type { ServiceDecision } from "./service.ts"
 
 /** This node's place in the election for a Service, counted as if all nodes were alive. */
 export interface FailoverRank {
-  /** The first address is the one that the election hashes. */
+  /** The addresses of the Service. The election hashes the first one. */
   readonly ips: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
   /** The speakers that rank before this node, best first. Nodes without a speaker are left out. */
@@ -32,7 +32,10 @@ export interface FailoverRank {
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /** Further nodes that rank before this one until gossip has spread its `sticky` claim or their drain. Absent if none. */
   readonly aheadWithStaleGossip?: readonly string[]
-  /** Present with the policy `sticky`. `isDefaultLeader` is true if this node would also be elected without any claim. */
+  /**
+   * Details for the election policy `sticky`, if it applies. `isDefaultLeader` is true if this node would also be
+   * elected without any claim.
+   */
   readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 

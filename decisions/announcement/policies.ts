@@ -15,12 +15,15 @@ export type ElectionFacts =
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: SpreadAssignment
     }
-  /** A speaker does not support policies, or fast fail-over is off. MetalLB's order applies. */
+  /**
+   * Election policies are off, because a speaker does not support them or fast fail-over is off. MetalLB's order
+   * applies.
+   */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is the `hashInterfaceName` of the interface's name. */
 export interface NodeSubnets {
-  /** True if the node has more subnets than fit into its metadata. */
+  /** True if the node has more subnets than fit into its gossip metadata. */
   readonly isTruncated: boolean
   readonly list: readonly { readonly interface: number; readonly prefix: Prefix }[]
 }
@@ -28,9 +31,9 @@ export interface NodeSubnets {
 /** The effect of an election policy on one election. */
 export type PolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
-  /** `troupe explain` and `troupe plan` have no access to gossip. */
+  /** The effect of the policies is unknown, because `troupe explain` and `troupe plan` have no access to gossip. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly ElectionPolicy[] }
-  /** Several advertisements select the Service, and these do not ask for the policy. */
+  /** The policy does not apply, because some of the advertisements that select the Service do not ask for it. */
   | {
       readonly rule: "policy-not-shared"
       readonly policy: ElectionPolicy

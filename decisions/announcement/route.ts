@@ -1,9 +1,9 @@
 /** The route that one BGPAdvertisement creates for one address. */
 export interface AdvertisedRoute {
-  /** Canonical CIDR text. */
+  /** The prefix of the route, in canonical CIDR notation. */
   readonly prefix: string
   readonly localPref: number
-  /** Sorted, in the format of `BGPAdvertisement.communities`. */
+  /** The communities of the route, sorted, in the format of `BGPAdvertisement.communities`. */
   readonly communities: readonly string[]
   readonly med?: number
   readonly prepend?: number

@@ -5,7 +5,7 @@ import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. For addresses from two pools it is their combination, named `a,b`. */
 export interface ServicePool extends Pool {
-  /** Set if only one of the two pools announces the Service in layer 2: the address from that pool. */
+  /** The only address that is announced in layer 2. It is set if just one of the Service's two pools uses layer 2. */
   readonly layer2Ips?: readonly [Ip]
 }
 

@@ -15,9 +15,9 @@ export type ServiceDecision =
   | {
       readonly kind: "considered"
       readonly pool: string
-      /** In the order of the Service's status. */
+      /** The addresses of the Service, in the order of its status. */
       readonly ips: readonly Ip[]
-      /** The addresses that `layer2` applies to. Absent: all of them. */
+      /** The addresses that the layer 2 decision applies to. If the list is absent, it applies to all of `ips`. */
       readonly layer2Ips?: readonly Ip[]
       readonly bgp: Verdict<BgpDecision, BgpReason>
       readonly layer2: Verdict<Layer2Decision, Layer2Reason>

@@ -18,7 +18,7 @@ import { maxDeadAhead, maxAliveAhead } from "./failover-rank.ts"
  * standbys as one among all nodes, so a speaker keeps only them, and ignores changes of nodes that rank behind them.
  */
 export interface ElectionShortlist {
-  /** Sorted by name. Includes this node. */
+  /** The names of the shortlisted nodes, sorted. They include this node. */
   readonly nodes: readonly string[]
   /** The lowest-ranked candidate on the list. Absent if all candidates are listed. */
   readonly cutoff?: RankedCandidate

@@ -18,7 +18,10 @@ export interface ViewChange {
   readonly addressTags: ReadonlySet<number>
 }
 
-/** If more nodes change at once, all Services are decided again, because most of them would be affected anyway. */
+/**
+ * The maximum number of changed nodes that are handled one by one. With more, all Services are decided again, because
+ * most of them would be affected anyway.
+ */
 const maxChangedNodes = 64
 
 /**

@@ -19,15 +19,15 @@ export interface PanelSpec {
   readonly unit?: string
   /** True for a cluster-wide panel that ignores the instance variable. */
   readonly isClusterWide?: boolean
-  /** From this value on the number is red. */
+  /** The threshold from which the panel's number is shown in red. */
   readonly redFrom?: number
-  /** Below this value the number is red. */
+  /** The threshold below which the panel's number is shown in red. */
   readonly redBelow?: number
   /** Names of the values 0, 1 and so on. */
   readonly valueNames?: readonly string[]
   /** Width of a `now` panel, in 24ths of the dashboard. Default: 8. */
   readonly width?: number
-  /** Shown if the query returns no series. */
+  /** The text that the panel shows if the query returns no series. */
   readonly emptyText?: string
 }
 

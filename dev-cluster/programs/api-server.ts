@@ -58,7 +58,7 @@ export interface KubeApiServer {
 
 const startWithinMs = 180_000
 const portAttempts = 3
-/** The API server generates this self-signed certificate. */
+/** The path of the self-signed certificate that the API server generates, relative to its directory. */
 const authority = "certificates/apiserver.crt"
 
 /**

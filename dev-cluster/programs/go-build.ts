@@ -57,7 +57,10 @@ export function defineGoPrograms(module: GoModule): GoPrograms {
     return enough ? undefined : `needs Go ${major}.${minor}, found ${version.stdout.trim()}`
   }
 
-  /** Concurrent builds are safe, because the result is renamed into place. */
+  /**
+   * Returns the directory of the binaries, and builds them if necessary. Concurrent builds are safe, because the result
+   * is renamed into place.
+   */
   async function directory(): Promise<string> {
     const cached = target()
     if (existsSync(cached)) return cached

@@ -31,7 +31,7 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   ]
 }
 
-/** A node's own address works for a Service only while that node announces it. */
+/** Checks whether the address belongs to a node. Such an address works only while that node announces the Service. */
 function checkOwner({ nodes, pool, announced, installNamespace }: DiagnosisInput, address: string): ServiceCheck {
   const owner = nodes
     .values()

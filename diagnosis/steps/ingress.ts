@@ -35,7 +35,7 @@ interface Path {
   readonly probes: readonly Probe[]
 }
 
-/** kube-proxy applies the source ranges of each IP family separately. */
+/** Returns true if `loadBalancerSourceRanges` admits the source. kube-proxy applies each IP family separately. */
 function isAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
   const ranges = sourceRanges.filter((range) => isSameFamily(range, source))
   return ranges.length === 0 || findSubnet(source, ranges) !== undefined

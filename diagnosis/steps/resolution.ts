@@ -81,7 +81,10 @@ function checkLayer2(
   return [...checks, ...subnetChecks]
 }
 
-/** An address outside the nodes' subnets works only if its subnet exists on the segment. A client's request proves that. */
+/**
+ * Checks an address outside the nodes' subnets. It works only if its subnet exists on the segment, which a client's ARP
+ * or NDP request proves.
+ */
 function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceCheck[] {
   const { layer2, bgp } = input.announced
   if (bgp.length > 0 || listRecentClients(input).some((one) => one.address === address)) return []
@@ -99,7 +102,7 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
   ]
 }
 
-/** Hosts in the subnet of an address resolve it directly and never use a BGP route. */
+/** Checks an address that only BGP announces. Hosts in its subnet resolve it directly, and never use the BGP route. */
 function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): readonly ServiceCheck[] {
   const { address, node } = resolution
   const subnet = findSubnet(

@@ -107,7 +107,10 @@ function checkClient(
   )
 }
 
-/** Without a named client, a filtered network behind a router matters only if the kernel has dropped packets. */
+/**
+ * Checks the return path of clients behind a router, if the user named no client. A network that the reverse path
+ * filter rejects matters only if the kernel has dropped packets.
+ */
 function checkRoutedClients(
   input: DiagnosisInput,
   node: string,

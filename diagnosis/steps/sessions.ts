@@ -14,7 +14,7 @@ import { listServiceAddresses, pluralize, describeSilentAddresses } from "../tex
 
 type SessionFinding = SessionCause & Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
-/** Explains why none of the BGP sessions for the Service's routes is established. Examines only `first`. */
+/** Explains why none of the BGP sessions for the Service's routes is established. Examines only the session `first`. */
 export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
   const probed = getObservation(input, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)

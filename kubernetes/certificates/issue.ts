@@ -7,7 +7,7 @@ import { type Certificates, dayMs, type KeyPair } from "./certificates.ts"
 
 type Keys = webcrypto.CryptoKeyPair
 
-// RSA works with most cipher lists, and MetalLB accepts only an RSA CA key after a rollback.
+// The algorithm of all keys. RSA works with most cipher lists, and after a rollback MetalLB needs an RSA CA key.
 const algorithm = {
   name: "RSASSA-PKCS1-v1_5",
   hash: "SHA-256",

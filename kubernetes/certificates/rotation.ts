@@ -17,7 +17,7 @@ import { ensureCertificates } from "./secret.ts"
 export interface RotationOptions {
   readonly cluster: Cluster
   readonly namespace: string
-  /** The Secret is created if it is missing. */
+  /** The name of the Secret with the certificates. It is created if it is missing. */
   readonly secretName: string
   /** The name that the API server connects to: `<service>.<namespace>.svc`. */
   readonly dnsName: string
@@ -97,5 +97,5 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
   }
 }
 
-/** Caches only the resourceVersion, because the content may be secret or large. */
+/** Returns an object's resourceVersion. Nothing else is cached, because the content may be secret or large. */
 const resourceVersionOf = (object: JsonObject) => getObjectAt(object, "metadata")["resourceVersion"]

@@ -58,7 +58,10 @@ const timeoutMs = 60_000
 /** The extension is `.ts` in the sources, and `.mjs` in the image. */
 const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta.url)}`, import.meta.url))
 
-/** Uses a child process, because the X.509 library blocks for 0.25 s while loading, keeps 45 MB, and is rarely needed. */
+/**
+ * Issues certificates in a child process. The X.509 library is rarely needed, blocks for 0.25 s while it loads, and
+ * keeps 45 MB.
+ */
 async function runIssuer(request: CertificateRequest): Promise<IssuedCertificates> {
   const child = spawn(process.execPath, [program], { stdio: ["pipe", "pipe", "ignore"], timeout: timeoutMs })
   const ended = new Promise<number | null>((resolve, reject) => {

@@ -7,7 +7,7 @@ export type CertificatePems = Readonly<Partial<Record<SecretFile, string>>>
 /** Which certificates must be renewed. */
 export interface CertificateVerdict {
   readonly decision: "keep" | "renew-server" | "renew-all"
-  /** Empty only for `keep`. Reasons about the CA come first. */
+  /** The reasons for the renewal, those about the CA first. The list is empty only for `keep`. */
   readonly reasons: readonly CertificateReason[]
 }
 
@@ -21,11 +21,14 @@ export type CertificateReason =
     }
   /** The private key is that of another certificate. */
   | { readonly kind: "wrong-key"; readonly file: CertificateFile }
-  /** `unusable-ca-key` means that the CA key is not RSA, so it cannot sign a new server certificate. */
+  /**
+   * The CA or the server certificate is unusable. `unusable-ca-key` means that the CA key is not RSA, so it cannot sign
+   * a new server certificate.
+   */
   | { readonly kind: "no-ca" | "not-signed-by-ca" | "not-for-servers" | "unusable-ca-key" }
   | { readonly kind: "wrong-name"; readonly dnsName: string }
 
-/** Renewal starts early, so that it can fail for weeks without an outage. */
+/** How long before its expiry a certificate is renewed. Renewal can thus fail for weeks without an outage. */
 const renewBeforeMs = 90 * dayMs
 const serverUse = "1.3.6.1.5.5.7.3.1"
 
@@ -60,7 +63,7 @@ function read(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key
     try {
       return parser(pem)
     } catch {
-      // The parser's message may quote the key.
+      // The parser's message is left out, because it may quote the key.
       return void reasons.push({ kind: "unreadable", file })
     }
   }

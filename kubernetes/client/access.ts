@@ -9,7 +9,7 @@ import { systemClock, type ClientClock } from "./time.ts"
 export type AccessResult =
   | { readonly kind: "allowed"; readonly user: string }
   | { readonly kind: "unauthenticated" | "forbidden"; readonly text: string }
-  /** `reason` is for the log, and may reveal details of the cluster. */
+  /** The check could not be completed. `reason` is only for the log, because it may reveal details of the cluster. */
   | { readonly kind: "unavailable"; readonly text: string; readonly reason: string }
 
 /** The rule to enforce: the right to `get` a non-resource URL such as `/metrics`, or one user and audience. */
@@ -30,7 +30,7 @@ export interface AccessCheck {
 }
 
 export interface AccessCounts {
-  /** Checks that needed a TokenReview. */
+  /** The number of checks that needed a TokenReview. */
   readonly reviews: number
   readonly remembered: number
   readonly refusedAsBusy: number
@@ -39,7 +39,7 @@ export interface AccessCounts {
 }
 
 const allowedMs = 60_000
-// Denials expire sooner, so that a newly granted role takes effect quickly.
+// How long a denial is cached. The time is short, so that a newly granted role takes effect quickly.
 const refusedMs = 10_000
 const maxEntries = 1000
 const maxInFlight = 8

@@ -9,7 +9,7 @@ export function describeAuthenticationFailure(config: KubeConfig, thrown: unknow
     const plugin = `the credential plugin "${command}" of user "${user?.name}"`
     if (code === "ENOENT") return `${plugin} is not installed`
     if (code === "EACCES") return `${plugin} is not executable`
-    // The parser's message would quote the plugin's output, including the token.
+    // The parser's message is left out, because it would quote the plugin's output, including the token.
     if (thrown instanceof SyntaxError || thrown instanceof TypeError) return `${plugin} printed no ExecCredential`
     return `${plugin} failed: ${firstLine(message) || "no error output"}`
   }

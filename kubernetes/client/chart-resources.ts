@@ -18,9 +18,9 @@ import { type ClientClock, formatTimestamp } from "./time.ts"
 export interface ChartResourcesOptions {
   readonly cluster: Cluster
   readonly namespace: string
-  /** The Secret's key `resources.json` holds a list of `{kind, name, labels, annotations, spec}`. */
+  /** The name of the chart's Secret. Its key `resources.json` lists `{kind, name, labels, annotations, spec}`. */
   readonly secretName: string
-  /** Only the leading controller writes. */
+  /** Returns true while this controller is the leader. Only the leader writes resources. */
   readonly isLeader: () => boolean
   readonly log: ClientLog
   readonly time: ClientClock

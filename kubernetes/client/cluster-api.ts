@@ -65,7 +65,7 @@ export interface ClusterApiOptions {
   readonly podName?: string
   /** Receives the text of the ConfigMap `bgpextras`, or an empty string. If absent, the ConfigMap is ignored. */
   readonly readExtras?: (text: string) => void
-  /** A speaker writes no Services, and gets only LoadBalancer Services and their endpoints. That saves memory. */
+  /** True for a speaker. To save memory, it gets only LoadBalancer Services and their endpoints, and writes none. */
   readonly isSpeaker?: boolean
   readonly log: ClientLog
   readonly time?: ClientClock

@@ -34,12 +34,12 @@ export interface Cluster {
 export interface ApiRequest {
   readonly verb: Verb
   readonly path: string
-  /** Plural name, for the counters; `services/status` for a subresource. */
+  /** The plural resource name for the request counters, such as `services` or `services/status`. */
   readonly resource: string
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>>
-  /** BigInts are serialized as JSON numbers. */
+  /** The request body, which is sent as JSON. BigInts are serialized as JSON numbers. */
   readonly body?: unknown
-  /** Parses unsafe integers in the response as BigInt, which is slower. */
+  /** If true, integers above 2⁵³ in the response are parsed as BigInt, which is slower. */
   readonly exact?: boolean
   readonly contentType?: string
   readonly signal?: AbortSignal
@@ -47,7 +47,8 @@ export interface ApiRequest {
   readonly timeoutMs?: number
 }
 
-// Far above any realistic list page, although 500 objects of etcd's maximum size would exceed it.
+// The size limit of a response. It is far above any realistic page of a list, although 500 objects of etcd's maximum
+// size would exceed it.
 const maxBodyBytes = 256 * 1024 * 1024
 
 /** Creates a client, which connects on its first request. */
@@ -135,7 +136,7 @@ function httpRequest(server: string, request: ApiRequest, signal: AbortSignal): 
   }
 }
 
-/** Errors of the connection reach the reader through the returned stream. */
+/** Returns the response body, decompressed if necessary. Connection errors reach the reader through this stream. */
 const decompress = ({ headers, body }: HttpResponse): Readable =>
   headers["content-encoding"] === "gzip"
     ? pipeline(body, createGunzip({ chunkSize: 64 * 1024 }), () => undefined)

@@ -1,7 +1,7 @@
 import { type Histogram, createHistogram } from "../../common/work-meter.ts"
 import type { Verb } from "./verbs.ts"
 
-/** Kubernetes' own bounds for `rest_client_request_duration_seconds`. */
+/** The histogram buckets in seconds, as in Kubernetes' own `rest_client_request_duration_seconds`. */
 const latencyBounds: readonly number[] = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2, 4, 8, 15, 30, 60]
 
 /** Calls to the API server with the same verb, resource and outcome. */

@@ -4,7 +4,7 @@ import { getUid } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 
 const resource = "endpointslices"
-/** Only these slices follow the readiness of Pods, so Kubernetes later corrects whatever is written here. */
+/** Selects the EndpointSlices that Kubernetes derives from Pods. It later corrects whatever is written to them here. */
 const labelSelector = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
 const maxParallelWrites = 16
 

@@ -20,7 +20,7 @@ interface Kind {
   cancel: (() => void) | undefined
 }
 
-/** Token bucket for individual Events. */
+/** The size of the token bucket: how many Events of a burst are recorded individually. */
 const burst = 100
 const refillMs = 100
 const gatherMs = 1000

@@ -21,11 +21,11 @@ export interface EventRecorder {
 /** The numbers of Kubernetes Events, by outcome. */
 export interface EventCounts {
   readonly written: number
-  /** Held back by a Service's token bucket. */
+  /** The number of Events that were not sent, because their object had reached its rate limit. */
   readonly suppressed: number
-  /** Aggregated into an Event of a Node. */
+  /** The number of Service Events that were combined into a summary Event on a Node. */
   readonly gathered: number
-  /** Dropped because the queue was full or the API server rejected them. */
+  /** The number of Events that were dropped, because the queue was full or the API server rejected them. */
   readonly lost: number
 }
 
@@ -33,7 +33,7 @@ export interface EventCounts {
 interface ObjectEvent extends Pick<ServiceEvent, "type" | "reason" | "message" | "component"> {
   readonly object: {
     readonly kind: "Service" | "Node"
-    /** Absent for a Node. */
+    /** The namespace of the involved object. Absent for a Node. */
     readonly namespace?: string
     readonly name: string
     readonly uid: string
@@ -68,7 +68,7 @@ interface Bucket {
 
 const burst = 25
 const refillMs = 300_000
-// Enough for a controller's initial sync of a large cluster.
+// The maximum number of queued Events. It is enough for a controller's initial sync of a large cluster.
 const queueLimit = 20_000
 const laneCount = 4
 const rememberedEvents = 4096
@@ -87,7 +87,7 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
   const counts = { written: 0, suppressed: 0, gathered: 0, lost: 0 }
   const aggregator = createEventAggregator(time, recordOnNode)
 
-  /** Like kubelet, uses the Node's name as its UID. */
+  /** Records an Event on a Node. Like kubelet, it uses the Node's name as its UID. */
   function recordOnNode({ node, ...event }: NodeEvent): void {
     enqueue({ ...event, object: { kind: "Node", name: node, uid: node } })
   }

@@ -17,7 +17,7 @@ import type { ClientClock } from "./time.ts"
 
 export interface FrrK8sOptions {
   readonly cluster: Cluster
-  /** Where frr-k8s reads FRRConfigurations. */
+  /** The namespace in which frr-k8s reads FRRConfigurations. */
   readonly namespace: string
   readonly nodeName: string
   readonly informer: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>
@@ -25,7 +25,7 @@ export interface FrrK8sOptions {
   readonly time: ClientClock
 }
 
-/** Debounce times. More changes are likely right after a write. */
+/** The debounce times before a write. The time is longer right after a write, because more changes are likely then. */
 const quietMs = { first: 50, afterWrite: 500 }
 /** Maximum debounce time, the same as frr-k8s's own. */
 const maxDebounceMs = 3_000
@@ -51,7 +51,7 @@ export function createFrrK8sHost({
   /** The speaker's latest spec. It becomes `desired` after the debounce time. */
   let wanted: { readonly spec: FrrConfigurationSpec | undefined } | undefined
   let desired: typeof wanted
-  /** Changes that are not in `desired` yet. */
+  /** The running debounce of changes that are not in `desired` yet. */
   let burst: { readonly sinceMs: number; readonly debounceMs: number; readonly cancel: () => void } | undefined
   let writtenAtMs = Number.NEGATIVE_INFINITY
   let watching: { readonly sessions: Informer<SessionState>; readonly nodes: Informer<NodeState> } | undefined

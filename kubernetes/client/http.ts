@@ -22,7 +22,7 @@ export interface ConnectionPool {
   close(): void
 }
 
-/** Shorter than the API server's idle timeout of 90 s, to avoid racing with its close. */
+/** How long an idle connection stays open. It is below the API server's 90 s, to avoid a race with its close. */
 const idleMs = 30_000
 
 /**

@@ -8,14 +8,14 @@ import type { ClientClock } from "./time.ts"
 /** A cached collection with one watch and many listeners, like client-go's shared informer. */
 export interface Informer<T> {
   readonly values: ReadonlyMap<string, T>
-  /** The first list is complete. */
+  /** True once the first list of the collection is complete. */
   readonly listed: boolean
   readonly connection: InformerConnection
   /** True if the last request found that the CRD is not installed. */
   readonly missing: boolean
   /** Forces a relist, and resolves when it has been delivered. */
   relist(): Promise<void>
-  /** Listeners live as long as the informer. */
+  /** Adds a listener. It cannot be removed, and lives as long as the informer. */
   listen(listener: InformerListener<T>): void
   stop(): Promise<void>
 }

@@ -1,4 +1,4 @@
-/** A JSON object of unknown shape. None of the accessors in this file throws. */
+/** This file has accessors for JSON of unknown shape. None of them throws. */
 
 export type JsonObject = Readonly<Record<string, unknown>>
 

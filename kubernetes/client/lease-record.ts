@@ -3,12 +3,12 @@ import { formatMicroTimestamp } from "./time.ts"
 
 /** A `coordination.k8s.io/v1` Lease as the election reads and writes it. */
 export interface LeaseRecord {
-  /** Empty if the Lease was released. */
+  /** The identity of the holder. It is empty if the Lease was released. */
   readonly holder: string
   readonly durationMs: number
   /** The Lease's `leaseTransitions`. */
   readonly term: number
-  /** Any change proves that the holder is alive. Its timestamps are never compared with our clock. */
+  /** The Lease's spec. Any change proves that the holder is alive. Its timestamps are never compared with our clock. */
   readonly spec: JsonObject
 }
 

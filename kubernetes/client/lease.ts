@@ -17,7 +17,7 @@ export interface ElectionOptions {
   readonly namespace: string
   /** The name of the Lease. */
   readonly name: string
-  /** Must be unique for each process start. */
+  /** The holder identity of this candidate. It must be unique for each process start. */
   readonly identity: string
   /** How long candidates wait before they take over. Default 15 s. */
   readonly leaseDurationMs?: number
@@ -68,7 +68,7 @@ class Election {
   readonly #on: ElectionHandlers
   readonly #log: ClientLog
   readonly #time: ClientClock
-  /** `namespace/name`, for messages. */
+  /** The Lease's `namespace/name`, for messages. */
   readonly #key: string
   readonly #stopping = new AbortController()
   readonly #finished: Promise<void>
@@ -259,7 +259,7 @@ class Election {
     return written.ok ? { kind: "held", term, fromMs } : { kind: "failed", error: written.error }
   }
 
-  /** Tries once. If that fails, the Lease expires. */
+  /** Releases the Lease if this candidate holds it. It tries only once: after a failure the Lease simply expires. */
   async #release(): Promise<void> {
     if (this.#observed?.record.holder !== this.#options.identity) return
     const { lease, record } = this.#observed

@@ -1,4 +1,4 @@
-/** Far above etcd's object size limit of about 1.5 MB. */
+/** The size limit of one watch event. It is far above etcd's object size limit of about 1.5 MB. */
 const lineLimit = 16 * 1024 * 1024
 
 /**

@@ -11,14 +11,14 @@ import { findProxyInEnvironment } from "./proxy.ts"
 export interface LoadOptions {
   /** Path of a kubeconfig. Default: `$KUBECONFIG`, then the Pod's ServiceAccount, then `~/.kube/config`. */
   readonly kubeconfig?: string
-  /** Default: the kubeconfig's current context. */
+  /** The kubeconfig context to use. It defaults to the current context. */
   readonly context?: string
   readonly time?: ClientClock
   /** Path prefix of the ServiceAccount files, for tests. */
   readonly root?: string
 }
 
-// The timeout is long, because a credential plugin may wait for a login in a browser.
+// The timeout for loading credentials. It is long, because a plugin may wait for a login in a browser.
 const credentialTimeoutMs = 120_000
 
 /** Finds the API server and loads its credentials, without connecting. The error names the file, context or plugin. */
@@ -57,7 +57,10 @@ async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promi
   )
 }
 
-/** Avoids the kubeconfig library if possible, because it takes 70 MB and most of the start-up time. */
+/**
+ * Loads a login from kubeconfig files. It avoids the kubeconfig library if possible, because that takes 70 MB and most
+ * of the start-up time.
+ */
 async function byKubeconfig(files: readonly string[], context: string | undefined): Promise<Result<Found, string>> {
   const [file, ...others] = files
   const plain = file === undefined || others.length > 0 ? undefined : loadPlainLogin(file, context)

@@ -8,17 +8,17 @@ import type { ClientLog } from "./log.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { sleep, type ClientClock, formatTimestamp } from "./time.ts"
 
-/** The reason in the Ready condition of a fenced Pod. */
+/** The reason in the Ready condition of a Pod that Troupe has marked as not ready, because its node is dead. */
 export const deadNodeReason = "TroupeNodeIsDead"
 
 const maxParallelWrites = 16
 /**
- * Kubernetes writes the EndpointSlices of several Services at the same time. Without this pause, a Pod that was written later
- * could reach kube-proxy first.
+ * The pause between updating the Pods behind LoadBalancer Services and the other Pods. Kubernetes writes several
+ * EndpointSlices at once, so without it a later Pod could reach kube-proxy first.
  */
 const headStartMs = 250
 
-/** The parts of a Service that fencing reads. */
+/** The fields of a Service that are needed for fencing: removing the Pods of a dead node from its endpoints. */
 export interface FencedService {
   readonly facts: ServiceFacts
   readonly publishNotReadyAddresses: boolean
@@ -111,7 +111,7 @@ export function createPodReadinessWriter(
 
   return {
     reconciler,
-    /** `not-ready` fences the node's Pods, and `as-they-are` reverts that. */
+    /** Sets the desired state. `not-ready` marks the node's Pods as not ready, and `as-they-are` reverts that. */
     desire(node: string, desired: "not-ready" | "as-they-are"): void {
       if (desiredByNode.get(node) === desired) return
       desiredByNode.set(node, desired)

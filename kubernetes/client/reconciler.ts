@@ -35,11 +35,11 @@ export interface ReconcilerCounts {
 }
 
 export type ReconcileResult =
-  /** `requeueAfterMs` requeues the key after this delay. */
+  /** The reconcile succeeded. If `requeueAfterMs` is set, the key is requeued after this delay. */
   | { readonly kind: "done"; readonly hasWritten: boolean; readonly requeueAfterMs?: number }
   /** Another writer changed or deleted the object. */
   | { readonly kind: "conflict" }
-  /** `isPermanent` marks an error that a quick retry cannot fix. */
+  /** The reconcile failed. `isPermanent` marks an error that a quick retry cannot fix. */
   | { readonly kind: "failed"; readonly reason: string; readonly isPermanent: boolean; readonly retryAfterMs?: number }
 
 export interface ReconcilerOptions {
@@ -64,7 +64,7 @@ interface BackOffState {
 }
 
 const maxBackOffKeys = 10_000
-// Each consecutive repair beyond this number doubles the delay.
+// How often in a row another writer's change is reverted at once. Each further time doubles the delay.
 const freeRestores = 8
 const quietMs = 60_000
 const maxPermanentBackoffMs = 300_000

@@ -9,7 +9,7 @@ import { isFailoverError } from "./shared-connection.ts"
 import { computeBackoffMs, sleep, type ClientClock } from "./time.ts"
 
 export interface ReflectorEvents<T> {
-  /** `value` is undefined if the object was deleted. */
+  /** An object was added, changed or deleted. `value` is undefined if it was deleted. */
   changed(key: string, value: T | undefined): void
   /** A complete list has been delivered. The cache is usable after the first one. */
   listed(): void
@@ -33,7 +33,7 @@ export interface ReflectorOptions<T> {
 /** The result of one list or watch. */
 type Outcome =
   | { readonly kind: "listed" }
-  /** A healthy watch delivered an event or lasted for `healthyMs`. */
+  /** The watch ended. It counts as healthy if it delivered an event or lasted for `healthyMs`. */
   | { readonly kind: "ended"; readonly isHealthy: boolean }
   /** 410 Gone: the resourceVersion or the continue token is too old. */
   | { readonly kind: "expired" }
@@ -41,9 +41,9 @@ type Outcome =
   | { readonly kind: "unwatchable"; readonly reason: string }
   | { readonly kind: "failed"; readonly reason: string; readonly retryAfterMs?: number }
 
-/** The API server compresses only responses above 128 KiB, so smaller pages would cost more bytes. */
+/** The number of objects per page. The API server compresses only above 128 KiB, so smaller pages cost more bytes. */
 const pageSize = 500
-/** Bookmarks arrive about once a minute. A watch that is idle for longer is reopened. */
+/** A watch that is idle for this long is reopened. A healthy one receives a bookmark about once a minute. */
 const idleTimeoutMs = 90_000
 const healthyMs = 5_000
 const pollMs = 60_000
@@ -57,12 +57,12 @@ export class Reflector<T> {
   readonly #cache: ObjectCache<T>
   readonly #stopped = new AbortController()
   readonly #finished: Promise<void>
-  /** Where the next watch starts. Undefined if a list is needed first. */
+  /** The resourceVersion at which the next watch starts. Undefined if a list is needed first. */
   #resourceVersion: string | undefined
   #listedMs: number | undefined
   /** False after a continue token expired: the next list is read in one piece. */
   #isPaginated = true
-  /** A watch was open, and none has been forbidden since. */
+  /** True if a watch has been accepted, and none has been forbidden since. */
   #mayWatch = false
   #failures = 0
   /** Callers of `relist` whose list has not started yet. */
@@ -172,7 +172,7 @@ export class Reflector<T> {
     return outcome
   }
 
-  /** Converts each page as it arrives, so only one page of raw objects is in memory. The cache changes after the last page. */
+  /** Lists the collection, and updates the cache after the last page. Only one page of raw objects is in memory. */
   async #list(): Promise<Outcome> {
     const entries = new Map<string, CacheEntry<T>>()
     let next: string | undefined

@@ -3,7 +3,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray } from "./json.ts"
 import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 
-/** Selects ServiceL2Status or ServiceBGPStatus. */
+/** This file plans the writes of ServiceL2Status and ServiceBGPStatus objects. */
 
 export type StatusKind = DesiredServiceStatuses["kind"]
 
@@ -18,7 +18,7 @@ export interface StatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
-  /** The node from the object's labels. `service` comes from the labels too. */
+  /** The node that the object's labels name. `service` comes from the labels too. */
   readonly node: string
   readonly service: ServiceKey
   readonly ownerReferences: readonly unknown[]
@@ -38,7 +38,9 @@ export interface DesiredStatusObject {
   readonly kind: StatusKind
   readonly nodeName: string
   readonly service: ServiceKey
-  /** Interfaces or peers. Undefined if this node does not announce the Service. */
+  /**
+   * The interfaces (layer 2) or the peers (BGP) for the status. Undefined if this node does not announce the Service.
+   */
   readonly list: readonly string[] | undefined
 }
 

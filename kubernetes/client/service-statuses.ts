@@ -45,7 +45,7 @@ const kinds = {
 } as const
 
 const mergePatch = "application/merge-patch+json"
-// An object is read directly if the watch has not delivered our write by then.
+// How long the watch may take to deliver our own write. After that, the object is read directly.
 const watchLagMs = 10_000
 
 /**

@@ -166,7 +166,7 @@ interface Wanted {
   readonly status: JsonObject
 }
 
-/** Returns undefined if the session no longer exists. */
+/** Returns the desired content of the BGPSessionState with this name, or undefined if its session no longer exists. */
 function wantedFor(name: string, { nodeName, sessions }: DesiredSessionStates): Wanted | undefined {
   const found = [...sessions].find(([peer]) => nameOf(nodeName, peer) === name)
   if (found === undefined) return undefined

@@ -18,7 +18,7 @@ const maxRepeats = 3
 
 /** The HTTP/2 flow-control window. The default of 64 kB would slow down long lists. */
 const streamWindowBytes = 1024 * 1024
-/** Large, so that one unread response cannot block the others. */
+/** The flow-control window of the whole connection. It is large, so that one unread response cannot block others. */
 const connectionWindowBytes = 1024 * streamWindowBytes
 
 /**
@@ -29,7 +29,7 @@ export class SharedConnection {
   readonly #server: URL
   readonly #tls: ClientTls
   readonly #time: ClientClock
-  /** Resolves to undefined if the server does not support HTTP/2. */
+  /** The connection for new requests. It resolves to undefined if the server does not support HTTP/2. */
   #current: Promise<Session | undefined> | undefined
   readonly #closed = new AbortController()
   /** Sessions with a running health check. */

@@ -3,7 +3,7 @@ import { objectField, stringField } from "../../config/resources/schema.ts"
 import { unusedField } from "./fields.ts"
 import type { ResourceKind } from "./kind.ts"
 
-/** The first five fields match frr-k8s's BGPSessionState. */
+/** The schema of a BGPSessionState's status. The first five fields match those of frr-k8s. */
 const status = objectField("The state of the session.", {
   bgpStatus: stringField("State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."),
   bfdStatus: stringField("State of the path: up, down, init, adminDown, or N/A without BFD."),

@@ -2,7 +2,7 @@ import { ipAddressPoolSchema as spec } from "../../config/resources/ip-address-p
 import { integerField, objectField } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
-// The free addresses of a large IPv6 pool can reach 2⁶³−1, which a JavaScript number cannot hold exactly.
+// Returns the schema of an address counter. It is an int64, because the count of an IPv6 pool can reach 2⁶³−1.
 const counter = (description: string) => integerField({ format: "int64", description })
 
 const status = objectField(

@@ -3,12 +3,12 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** The description from which a CRD is generated. */
 export interface ResourceKind {
-  /** Default `metallb.io`. */
+  /** The API group. It defaults to `metallb.io`. */
   readonly group?: string
   readonly kind: string
   readonly plural: string
   readonly singular: string
-  /** Exactly one is the storage version. */
+  /** The API versions of the kind. Exactly one is the storage version. */
   readonly versions: readonly ResourceVersion[]
   /** True if a webhook converts between the versions. */
   readonly conversion?: boolean
@@ -39,7 +39,7 @@ export interface CustomResourceDefinition {
   readonly kind: "CustomResourceDefinition"
   readonly metadata: {
     readonly annotations: Readonly<Record<string, string>>
-    /** Lets users select all CRDs for deletion. */
+    /** The labels of the CRD. They let users select all CRDs, for example to delete them. */
     readonly labels: Readonly<Record<string, string>>
     readonly name: string
   }

@@ -26,7 +26,7 @@ const finding = objectField(
   ["namespace", "name", "uid", "reason", "message"],
 )
 
-/** As in a Lease, all fields are in `spec`, so that one write is enough. */
+/** The schema of a ServiceReport's `spec`. As in a Lease, all fields are in `spec`, so that one write is enough. */
 export const serviceReportSpec = objectField(
   {},
   {

@@ -12,7 +12,7 @@ const silent = objectField(
   ["node", "forMilliseconds"],
 )
 
-/** As in a Lease, all fields are in `spec`, so that one write is enough. */
+/** The schema of a SilentNodeReport's `spec`. As in a Lease, all fields are in `spec`, so that one write is enough. */
 export const silentNodeReportSpec = objectField(
   {},
   {

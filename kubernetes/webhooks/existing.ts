@@ -9,7 +9,7 @@ import { toResourceFacts } from "../client/facts/resource.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../client/json.ts"
 import type { ReviewInput } from "./review.ts"
 
-// The API server waits ten seconds for a webhook.
+// The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
 const pageSize = 500
 const maxPages = 200

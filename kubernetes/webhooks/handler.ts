@@ -54,7 +54,7 @@ export interface WebhookCount {
 
 type Outcome = "allowed" | "denied" | "converted" | "bad-request" | "failed" | "busy"
 
-// Each review holds its lists in memory.
+// The maximum number of concurrent reviews. Each one holds the listed configuration in memory.
 const maxInFlight = 32
 
 /** Creates the validating webhooks for `metallb.io` objects, and the conversion webhook for BGPPeers. */

@@ -10,13 +10,13 @@ export interface ReviewRequest {
   readonly kind: ConfigurationKind
   readonly operation: Operation
   readonly namespace: string
-  /** For DELETE, the existing object. */
+  /** The object to write or, for DELETE, the existing object. */
   readonly object: ResourceFacts
 }
 
 export type ReviewResult =
   | { readonly decision: "allowed"; readonly warnings: readonly string[] }
-  /** `text` has one of MetalLB's messages per line. The first is the one that MetalLB would report. */
+  /** The request is denied. `text` has one of MetalLB's messages per line, first the one that MetalLB would report. */
   | { readonly decision: "denied"; readonly text: string }
 
 /** A list in `ConfigurationFacts` that a review may need. */

@@ -1,17 +1,17 @@
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 
-/** The webhooks use MetalLB's paths and operations. */
+/** This file defines the validating webhooks. Their paths and operations are the same as MetalLB's. */
 
 export type Operation = "CREATE" | "UPDATE" | "DELETE"
 
 export interface WebhookRule {
-  /** The name in the ValidatingWebhookConfiguration. */
+  /** The webhook's name in the ValidatingWebhookConfiguration. */
   readonly name: string
   readonly path: string
   readonly kind: ConfigurationKind
   readonly version: "v1beta1" | "v1beta2"
   readonly resource: string
-  /** The registered operations. Others are handled too. */
+  /** The operations for which the webhook is registered. The handler also accepts the others. */
   readonly operations: readonly Operation[]
 }
 

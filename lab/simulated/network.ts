@@ -9,7 +9,7 @@ import type { LabNetwork } from "../network.ts"
 import { getClientInterface, createSimulatedClient } from "./client.ts"
 
 const tickMs = 5
-/** After a longer pause, such as Ctrl-Z, the simulation resumes where it was. */
+/** The maximum simulated time per step. After a longer pause, such as Ctrl-Z, the simulation resumes where it was. */
 const maxCatchUpMs = 1_000
 
 /** The lab's Ethernet segment in the simulator of the tests, with a clock that follows real time. */
@@ -19,7 +19,7 @@ export class SimulatedNetwork implements LabNetwork {
   readonly client: LabClient
   readonly #simulator = simulate(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
   readonly #layout: LabLayout
-  /** This set and the next hold the IPv4 addresses of nodes. */
+  /** The IPv4 addresses of the nodes whose link is cut. `#cutGossip` holds those whose gossip is cut. */
   readonly #cutLinks = new Set<string>()
   readonly #cutGossip = new Set<string>()
   readonly #clock: Promise<void>

@@ -62,7 +62,10 @@ export function startSimulatedSpeaker(
   }
 }
 
-/** The probe thread is omitted, because it tests the kernel's data path, which is not simulated. */
+/**
+ * Replaces the speaker's worker threads by actors in this thread. The probe thread is omitted, because it tests the
+ * kernel's data path, which is not simulated.
+ */
 const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
   omitUndefined({
     layer2: inline(layer2, layer2Actor),

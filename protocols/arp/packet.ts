@@ -60,11 +60,11 @@ export function encodeArp(packet: ArpPacket): Uint8Array {
 export const buildArpFrame = (destination: Uint8Array, source: Uint8Array, packet: ArpPacket): Uint8Array =>
   encodeFrame({ destination, source, etherType: etherTypes.arp, payload: encodeArp(packet) })
 
-/** Like `ipFromBytes`, without allocating a view. */
+/** Reads the IPv4 address at offset `at`. Unlike `ipFromBytes`, it allocates no view. */
 const ipv4At = (bytes: Uint8Array, at: number): Ip =>
   `${bytes[at]}.${bytes[at + 1]}.${bytes[at + 2]}.${bytes[at + 3]}` as Ip
 
-/** Parses the digits directly. This runs for every reply, and BigInt conversion would dominate its cost. */
+/** Writes an IPv4 address at offset `at`. It avoids BigInt, whose cost would dominate every ARP reply. */
 function writeIpv4(bytes: Uint8Array, at: number, ip: Ip): void {
   let offset = at
   let octet = 0

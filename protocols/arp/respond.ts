@@ -10,13 +10,13 @@ export type ArpDrop =
   | { readonly reason: "ether-type"; readonly actual: number }
   /** The packet is a reply or has an unknown operation. */
   | { readonly reason: "arp-reply"; readonly operation: number }
-  /** The source is this interface's MAC: a looped or spoofed frame. */
+  /** The frame's source is this interface's own MAC, so the frame was looped back or spoofed. */
   | { readonly reason: "own-frame" }
   /** The sender MAC is multicast or zero, so a reply would be flooded. */
   | { readonly reason: "group-sender"; readonly senderMac: Uint8Array }
-  /** Addressed to another host, and received in promiscuous mode. */
+  /** The frame is addressed to another host, and was received in promiscuous mode. */
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
-  /** No service on this node has the address. */
+  /** This node announces no Service with the requested address. */
   | { readonly reason: "announce-ip"; readonly target: Ip }
   /** The address is announced, but no announcement of it includes this interface. */
   | { readonly reason: "not-match-interface"; readonly target: Ip }
@@ -26,7 +26,7 @@ export type ArpVerdict =
       readonly decision: "reply"
       readonly target: Ip
       readonly senderIp: Ip
-      /** A view into the request. */
+      /** The MAC of the requesting host. It shares memory with the request frame. */
       readonly senderMac: Uint8Array
       /** The encoded reply. It shares no memory with the request. */
       readonly frame: Uint8Array

@@ -9,7 +9,7 @@ import { bfdPorts } from "./iana.ts"
  */
 
 export interface EchoPath {
-  /** The MAC addresses have six bytes each. */
+  /** This node's MAC. Like `neighbourMac`, it has six bytes. */
   readonly ownMac: Uint8Array
   readonly neighbourMac: Uint8Array
   /** This node's IPv4 address. */
@@ -41,7 +41,7 @@ export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
   view.setUint16(12, 0x0800)
   const ip = ethernetLength
   view.setUint8(ip, 0x45)
-  // The precedence Internetwork Control, as usual for routing protocols.
+  // The type of service has the precedence Internetwork Control, as usual for routing protocols.
   view.setUint8(ip + 1, 0xc0)
   view.setUint16(ip + 2, frameLength - ethernetLength)
   view.setUint16(ip + 4, echo.sequence & 0xffff)

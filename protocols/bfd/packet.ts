@@ -34,12 +34,12 @@ export interface BfdPacket {
   readonly detectMultiplier: number
   /** The sender's discriminator, which is never 0. */
   readonly myDiscriminator: number
-  /** 0 if the sender does not know the receiver's discriminator yet. */
+  /** The receiver's discriminator, or 0 if the sender does not know it yet. */
   readonly yourDiscriminator: number
   readonly desiredMinTxUs: number
-  /** 0 means that the sender does not want periodic packets. */
+  /** Required Min RX Interval. 0 means that the sender does not want periodic packets. */
   readonly requiredMinRxUs: number
-  /** 0 means that the sender does not loop Echo packets back. */
+  /** Required Min Echo RX Interval. 0 means that the sender does not loop Echo packets back. */
   readonly requiredMinEchoRxUs: number
 }
 

@@ -38,7 +38,7 @@ export type Timer = "transmit" | "detect" | "echo" | "echo-detect"
 export type Effect =
   | { readonly kind: "send"; readonly packet: BfdPacket }
   | { readonly kind: "send-echo"; readonly sequence: number }
-  /** Replaces the timer of that name. */
+  /** Starts the named timer, and replaces it if it is already running. */
   | { readonly kind: "set-timer"; readonly timer: Timer; readonly afterMs: number }
   | { readonly kind: "cancel-timer"; readonly timer: Timer }
   | { readonly kind: "state-changed"; readonly from: State; readonly to: State }

@@ -5,11 +5,11 @@ export interface BfdSettings {
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
   readonly detectMultiplier: number
-  /** Sends nothing until a packet is received from the peer (RFC 5880 §6.1). */
+  /** If true, the session sends nothing until it has received a packet from the peer (RFC 5880 §6.1). */
   readonly passive: boolean
   /** Required Min Echo RX Interval (RFC 5880 §4.1). If it is absent or 0, the peer must not send Echo packets. */
   readonly requiredMinEchoRxUs?: number
-  /** Desired interval between our own Echo packets. Absent: none are sent. */
+  /** The desired interval between our own Echo packets. If it is absent, none are sent. */
   readonly echoIntervalUs?: number
 }
 
@@ -20,12 +20,12 @@ export interface Session {
   readonly state: State
   /** The diagnostic code of the last state change. */
   readonly diagnostic: number
-  /** Absent if no packet was received within the Detection Time. */
+  /** The fields of the peer's last Control packet. Absent if none was received within the Detection Time. */
   readonly remote?: RemoteState
   /** The advertised bfd.DesiredMinTxInterval and bfd.RequiredMinRxInterval. */
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
-  /** The intervals that the timers use. They lag behind during a Poll Sequence. */
+  /** The transmit interval in effect. Like `receiveUs`, it lags behind the advertised one during a Poll Sequence. */
   readonly transmitUs: number
   readonly receiveUs: number
   /** The state of the Poll Sequence. It is `repeat` if the intervals changed during one, so that another must follow. */
@@ -37,9 +37,9 @@ export interface Session {
 
 interface EchoState {
   readonly active: boolean
-  /** The sequence number last sent. */
+  /** The sequence number of the last Echo packet that was sent. */
   readonly sequence: number
-  /** An Echo packet has returned at least once, so later losses count as a failure. */
+  /** True once an Echo packet has returned. Only then do lost Echo packets count as a failure. */
   readonly hasReturned: boolean
 }
 

@@ -1,8 +1,8 @@
 import type { Session, BfdSettings } from "./state.ts"
 
-/** RFC 5880 §6.8.3: "When bfd.SessionState is not Up, the system MUST set bfd.DesiredMinTxInterval to a value of not less than one second". */
+/** The minimum transmit interval of a session that is not Up: one second (RFC 5880 §6.8.3). */
 const slowUs = 1_000_000
-/** RFC 5880 §6.8.1, the initial value of bfd.RemoteMinRxInterval. */
+/** The initial value of bfd.RemoteMinRxInterval (RFC 5880 §6.8.1). */
 const initialRemoteMinRxUs = 1
 const u32 = 2 ** 32
 

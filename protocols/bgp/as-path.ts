@@ -6,7 +6,7 @@ import { toDataView } from "./writer.ts"
 export type SegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
 export interface AsPathSegment {
   readonly type: SegmentType
-  /** 1 to 255 AS numbers. */
+  /** The AS numbers of the segment. There are 1 to 255. */
   readonly asns: readonly number[]
 }
 export type AsPath = readonly AsPathSegment[]

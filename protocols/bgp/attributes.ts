@@ -33,9 +33,9 @@ export interface PathAttributes extends Communities {
   readonly aggregator?: Aggregator
   readonly mpReach?: MpReach
   readonly mpUnreach?: MpUnreach
-  /** Used only with a peer that does not support 4-octet AS numbers (RFC 6793). */
+  /** The AS4_PATH attribute. It is used only with a peer that does not support 4-octet AS numbers (RFC 6793). */
   readonly as4Path?: AsPath
-  /** Unrecognized attributes, unchanged. */
+  /** The attributes that this codec does not recognize, with their raw values. */
   readonly unknown?: readonly UnknownAttribute[]
 }
 
@@ -52,7 +52,7 @@ export interface UnknownAttribute {
 
 /** The negotiated capabilities that affect attribute encoding. */
 export interface AttributeContext {
-  /** Both sides sent capability 65 (RFC 6793). */
+  /** True if both sides advertised support for 4-octet AS numbers (RFC 6793). */
   readonly fourOctet: boolean
 }
 
@@ -67,7 +67,7 @@ export interface AttributeCodec<T> {
   readonly flags: number
   /** How a malformed value is handled. `reset` ends the session, because the NLRI cannot be located (RFC 7606 §7.11). */
   readonly malformed: "withdraw" | "discard" | "reset"
-  /** Returns false for a value to treat as an unknown attribute. Absent: all values are supported. */
+  /** Returns false if the value must be treated as an unknown attribute. Without this function, all are supported. */
   readonly isSupported?: (bytes: Uint8Array) => boolean
   encode(value: T, context: AttributeContext): Uint8Array
   decode(bytes: Uint8Array, context: AttributeContext): Result<T, string>

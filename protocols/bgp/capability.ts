@@ -4,18 +4,18 @@ import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts
 
 /** A BGP capability (RFC 5492 §4). An unknown one keeps its raw value. */
 export type Capability =
-  /** RFC 4760 §8. */
+  /** Multiprotocol Extensions for one address family (RFC 4760 §8). */
   | ({ readonly kind: "multiprotocol" } & AfiSafi)
-  /** RFC 2918. */
+  /** Route Refresh (RFC 2918). */
   | { readonly kind: "route-refresh" }
-  /** RFC 8950 §4. */
+  /** Extended Next Hop Encoding, which allows IPv6 next hops for IPv4 routes (RFC 8950 §4). */
   | { readonly kind: "extended-next-hop"; readonly encodings: readonly (AfiSafi & { readonly nextHopAfi: number })[] }
-  /** RFC 8654. */
+  /** Extended Message, which allows messages of up to 65535 octets (RFC 8654). */
   | { readonly kind: "extended-message" }
   | GracefulRestart
-  /** RFC 6793. */
+  /** Support for 4-octet AS numbers, with the sender's AS number (RFC 6793). */
   | { readonly kind: "four-octet-as"; readonly asn: number }
-  /** RFC 7313. */
+  /** Enhanced Route Refresh (RFC 7313). */
   | { readonly kind: "enhanced-route-refresh" }
   | { readonly kind: "unknown"; readonly code: number; readonly value: Uint8Array }
 
@@ -23,9 +23,9 @@ export type Capability =
 export interface GracefulRestart {
   readonly kind: "graceful-restart"
   readonly restarting: boolean
-  /** A NOTIFICATION other than Cease/Hard Reset keeps the routes too (RFC 8538 §2). */
+  /** The Notification bit: routes are also kept after a NOTIFICATION other than Cease/Hard Reset (RFC 8538 §2). */
   readonly notifications: boolean
-  /** The Restart Time, from 0 to 4095. */
+  /** The Restart Time in seconds, from 0 to 4095. */
   readonly seconds: number
   readonly families: readonly (AfiSafi & { readonly forwarding: boolean })[]
 }

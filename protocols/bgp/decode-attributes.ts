@@ -40,7 +40,7 @@ const byCode: ReadonlyMap<number, Name> = new Map(
   (Object.keys(attributeCodecs) as Name[]).map((name) => [attributeCodecs[name].code, name]),
 )
 
-/** MP_REACH_NLRI and MP_UNREACH_NLRI. A duplicate of these resets the session (RFC 7606 §3). */
+/** The attributes whose duplicate resets the session: MP_REACH_NLRI and MP_UNREACH_NLRI (RFC 7606 §3). */
 const onceOnly: ReadonlySet<number> = new Set([14, 15])
 
 /**

@@ -3,10 +3,10 @@ import { describeNotification, type Notification } from "./notification.ts"
 /** The reason why a session went down or failed to come up. */
 export type SessionDownReason =
   | { readonly kind: "connect-failed"; readonly error: string }
-  /** Without `error`, the peer closed the connection normally but sent no NOTIFICATION. */
+  /** The TCP connection ended. `error` is absent if the peer closed it normally, but sent no NOTIFICATION. */
   | { readonly kind: "connection-lost"; readonly error?: string }
   | { readonly kind: "notification-received"; readonly notification: Notification }
-  /** We detected a protocol error. */
+  /** This speaker detected a protocol error, and sent a NOTIFICATION. */
   | { readonly kind: "notification-sent"; readonly notification: Notification; readonly reasons: string }
   | { readonly kind: "restarting" }
   | { readonly kind: "stopped"; readonly notification: Notification }

@@ -2,11 +2,11 @@ import type { ProtocolError } from "./notification.ts"
 import { checkHeader, headerLength } from "./packet.ts"
 
 export interface FramingResult {
-  /** Complete messages with their headers, as views into the input. */
+  /** The complete messages, including their headers. They share memory with the input. */
   readonly messages: readonly Uint8Array[]
   /** The incomplete start of the next message. Pass it to the next call. */
   readonly rest: Uint8Array
-  /** A header error. The rest of the stream cannot be parsed. */
+  /** The error in a message header, if any. The rest of the stream cannot be parsed after it. */
   readonly error?: ProtocolError
 }
 

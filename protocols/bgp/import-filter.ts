@@ -1,7 +1,7 @@
 import { getAddressBits, type Prefix, parsePrefix, prefixContains } from "../prefix.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** The prefixes inside `within` whose length is in the range. */
+/** A filter entry that matches the prefixes inside `within` whose length is between a minimum and a maximum. */
 export interface PrefixRange {
   readonly within: Prefix
   readonly from: number

@@ -23,15 +23,15 @@ export interface NegotiatedParameters {
   readonly fourOctet: boolean
   /** The families that both sides advertised. An OPEN without any implies IPv4 (RFC 4760 §8). */
   readonly families: readonly Family[]
-  /** IPv4 routes may have an IPv6 next hop (RFC 8950). */
+  /** True if IPv4 routes may have an IPv6 next hop (RFC 8950). */
   readonly extendedNextHop: boolean
-  /** Messages up to 65535 octets, both ways (RFC 8654). */
+  /** True if both sides may send messages of up to 65535 octets (RFC 8654). */
   readonly extendedMessage: boolean
   /** The negotiated kind of route refresh (RFC 2918, RFC 7313). */
   readonly routeRefresh: "no" | "plain" | "enhanced"
-  /** Absent if the peer removes our routes when the session ends. */
+  /** The negotiated graceful restart parameters. Absent if the peer removes our routes when the session ends. */
   readonly gracefulRestart?: NegotiatedRestart
-  /** The peer waits for End-of-RIB after the first full set. */
+  /** True if the peer expects an End-of-RIB marker after the initial routes. */
   readonly endOfRib: boolean
   readonly peerIdentifier: Ip
 }

@@ -23,7 +23,7 @@ export function encodeNlri(prefixes: readonly Prefix[]): Uint8Array {
   return bytes
 }
 
-/** Parses the dotted quad directly, without BigInt, because this runs for every prefix. */
+/** Writes the leading octets of an IPv4 address. It avoids BigInt, because it runs for every prefix. */
 function writeIpv4(address: Ip, octets: number, into: Uint8Array, at: number): void {
   let octet = 0
   let index = 0

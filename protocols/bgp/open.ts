@@ -20,11 +20,11 @@ export interface Open {
 /** The capabilities to advertise, in addition to 4-octet AS numbers. */
 export interface CapabilityOffer {
   readonly families: readonly Family[]
-  /** IPv4 routes with an IPv6 next hop (RFC 8950). */
+  /** Offers IPv4 routes with an IPv6 next hop (RFC 8950). */
   readonly extendedNextHop?: boolean
-  /** Route refresh, plain (RFC 2918) and enhanced (RFC 7313). */
+  /** Offers route refresh, both plain (RFC 2918) and enhanced (RFC 7313). */
   readonly routeRefresh?: boolean
-  /** Messages up to 65535 octets (RFC 8654). */
+  /** Offers messages of up to 65535 octets (RFC 8654). */
   readonly extendedMessage?: boolean
   readonly gracefulRestart?: OfferedRestart
 }
@@ -40,7 +40,7 @@ export interface OfferedRestart {
   readonly restarting: boolean
 }
 
-/** The capabilities of MetalLB's native speaker. They produce an identical OPEN. */
+/** The default capabilities. They produce the same OPEN as MetalLB's native speaker sends. */
 export const defaultCapabilityOffer: CapabilityOffer = { families: allFamilies }
 
 export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offer = defaultCapabilityOffer): Open {

@@ -15,7 +15,7 @@ import { concatBytes, toDataView } from "./writer.ts"
 
 /** Prefixes of one family that share their attributes. */
 export interface AttributeGroup {
-  /** Contains no NEXT_HOP if `mp` is set. */
+  /** The path attributes of the prefixes. They contain no NEXT_HOP if `mp` is set. */
   readonly attributes: PathAttributes
   /** The next hop for MP_REACH_NLRI (RFC 4760). If absent, the prefixes go into the UPDATE's NLRI field. */
   readonly mp?: MpNextHop & { readonly family: Family }
@@ -79,7 +79,7 @@ export function* packWithdrawals(withdrawn: readonly Prefix[], limit = maxMessag
 
 const mpReachCode = 14
 const mpUnreachCode = 15
-/** Flags, code and two octets of length. */
+/** The length of a path attribute's header in octets: flags, type code and an extended length. */
 const attributeHeader = 4
 
 /** Builds an UPDATE that has only attributes. The first one carries all routes (RFC 7606 §5.1). */

@@ -8,7 +8,7 @@ import type { ReceivedUpdate } from "./update.ts"
 
 /** The filter and limit for routes received from a peer. */
 export interface ImportPolicy {
-  /** A prefix must match one of these ranges. */
+  /** The import filter. A received prefix must match one of these ranges. */
   readonly accept: readonly PrefixRange[]
   /** Maximum number of routes across all families. */
   readonly maximum: number
@@ -22,9 +22,9 @@ export interface ReceivedRoute {
   readonly linkLocal?: Ip
   readonly asPath: AsPath
   readonly origin: Origin
-  /** A missing MED counts as 0 (RFC 4271 §9.1.2.2 c). */
+  /** The route's MULTI_EXIT_DISC. A missing one counts as 0 (RFC 4271 §9.1.2.2 c). */
   readonly med: number
-  /** Always 100 for an external peer, whose LOCAL_PREF is ignored (RFC 4271 §5.1.5). */
+  /** The route's LOCAL_PREF. It is always 100 for an external peer, whose value is ignored (RFC 4271 §5.1.5). */
   readonly localPref: number
 }
 
@@ -39,7 +39,7 @@ export interface RibIn {
   readonly routes: Map<string, ReceivedRoute>
   /** Counts of rejected routes, possibly including earlier sessions. */
   readonly rejected: RejectionCounts
-  /** Routes were dropped at the limit, so the table may be incomplete. */
+  /** True if routes were dropped at the prefix limit, so that the table may be incomplete. */
   surplus: boolean
 }
 
@@ -54,7 +54,7 @@ export interface ImportContext {
 }
 
 export interface ImportResult {
-  /** Routes were added, replaced or removed. */
+  /** True if routes were added, replaced or removed. */
   readonly changed: boolean
   /** The family of a route that exceeded the limit. */
   readonly exceeded?: Family

@@ -42,7 +42,7 @@ export interface RibDiff {
   /** New or changed routes, by attribute set. */
   readonly announce: readonly KeyedGroup[]
   readonly withdraw: readonly Prefix[]
-  /** Routes that cannot be advertised to this peer. Those sent earlier are also in `withdraw`. */
+  /** The routes that cannot be advertised to this peer. Those that were sent earlier are also in `withdraw`. */
   readonly refused: readonly RefusedRoute[]
   /** Number of desired prefixes, including refused ones. */
   readonly wanted: number
@@ -73,7 +73,7 @@ export interface RefusedRoute {
 /** An encoded UPDATE and its effect on the Adj-RIB-Out. */
 export interface RibOutUpdate {
   readonly bytes: Uint8Array
-  /** The key of the attributes. Absent if the UPDATE withdraws the prefixes. */
+  /** The key that identifies the attributes of the prefixes. Absent if the UPDATE withdraws them. */
   readonly key?: string
   readonly prefixes: readonly Prefix[]
 }
@@ -194,7 +194,7 @@ export function* buildUpdates(diff: RibDiff, context: RouteContext): Generator<R
   yield* packWithdrawals(diff.withdraw, context.limit)
 }
 
-/** Attributes with their key: equal attributes have equal keys. */
+/** Route attributes with a string key that identifies them. Equal attributes have equal keys. */
 interface Keyed extends OutAttributes {
   readonly key: string
 }
@@ -217,7 +217,7 @@ function wantedIn(groups: readonly RibOutGroup[]): Wanted {
   }
 }
 
-/** A fast path for one sorted group, which needs no index. */
+/** Builds the desired prefixes from a single sorted group. This fast path needs no index. */
 function wantedAlike({ prefixes, ...attributes }: RibOutGroup): Wanted {
   const group = keyed(attributes, new Map())
   let all: ReadonlySet<string> | undefined
@@ -307,7 +307,7 @@ function attributesOf(
   }
 }
 
-/** One segment holds 255 AS numbers (RFC 4271 §4.3). */
+/** The maximum number of AS path prepends. One segment holds 255 AS numbers (RFC 4271 §4.3), and one is our own. */
 const prependLimit = 254
 
 function prefixFrom(text: string): Prefix | undefined {

@@ -40,7 +40,7 @@ export interface SessionConfig {
   readonly fallbackId?: Ip
   /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
   readonly offer?: SessionOffer
-  /** Waits in `active` for the peer to connect (RFC 4271 §8.1.1, PassiveTcpEstablishment). */
+  /** If set, the session waits in `active` for the peer to connect (RFC 4271 §8.1.1, PassiveTcpEstablishment). */
   readonly passive?: true
   /** Reconnect backoff: immediate at first, then `firstMs`, doubling up to `maxMs`, minus jitter. */
   readonly retry: { readonly firstMs: number; readonly maxMs: number }
@@ -58,18 +58,21 @@ export interface Session {
   readonly isStarted: boolean
   /** The ConnectRetryCounter: attempts since the session was last stable. */
   readonly failures: number
-  /** The session was established before, so the Restart State bit is clear (RFC 4724 §3). */
+  /** True if the session was established before. The Restart State bit is then clear (RFC 4724 §3). */
   readonly wasEstablished: boolean
-  /** Our identifier on this connection. */
+  /** Our BGP Identifier on this connection. */
   readonly identifier?: Ip
-  /** Present in `open-confirm` and `established`. */
+  /** The parameters from the OPEN exchange. They are present in the states `open-confirm` and `established`. */
   readonly negotiated?: NegotiatedParameters
 }
 
 /** An input of the BGP state machine. */
 export type Event =
   | { readonly kind: "start" }
-  /** Stops until the next `start`. Without a NOTIFICATION, a graceful restart helper keeps the routes (RFC 4724 §4.2). */
+  /**
+   * Stops the session until the next `start`. Without a NOTIFICATION, a peer with graceful restart keeps our routes
+   * (RFC 4724 §4.2).
+   */
   | { readonly kind: "stop"; readonly notification?: Notification }
   | { readonly kind: "retry-timer" }
   | { readonly kind: "hold-timer" }
@@ -80,7 +83,7 @@ export type Event =
   | { readonly kind: "tcp-closed"; readonly error?: string }
   | { readonly kind: "open"; readonly open: Open }
   | { readonly kind: "keepalive" }
-  /** `update` is set only if routes are imported from this peer. */
+  /** An UPDATE was received. `update` has its content only if routes are imported from this peer. */
   | { readonly kind: "update"; readonly update?: ReceivedUpdate }
   | { readonly kind: "route-refresh"; readonly refresh: RouteRefresh }
   | { readonly kind: "notification"; readonly notification: Notification }
@@ -102,7 +105,7 @@ export type Effect =
   | { readonly kind: "send"; readonly message: Message }
   /** Flushes and closes the connection. Later input is ignored. */
   | { readonly kind: "close" }
-  /** Replaces the timer of that name. */
+  /** Starts the named timer, and replaces it if it is already running. */
   | { readonly kind: "set-timer"; readonly timer: Timer; readonly afterMs: number }
   /** Cancels all timers of the session. */
   | { readonly kind: "cancel-timers" }

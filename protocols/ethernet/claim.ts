@@ -3,7 +3,7 @@ import type { Ip } from "../ip.ts"
 /** An IP-to-MAC binding from an ARP packet or a Neighbor Advertisement. */
 export interface NeighborClaim {
   readonly ip: Ip
-  /** A view into the frame. */
+  /** The MAC that claims the address. It shares memory with the received frame. */
   readonly mac: Uint8Array
   /** True if the packet was unsolicited. */
   readonly gratuitous: boolean

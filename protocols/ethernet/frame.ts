@@ -1,6 +1,9 @@
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** Heartbeats use Local Experimental EtherType 1. https://www.iana.org/assignments/ieee-802-numbers */
+/**
+ * The EtherTypes that Troupe uses (https://www.iana.org/assignments/ieee-802-numbers). Heartbeats between speakers use
+ * Local Experimental EtherType 1.
+ */
 export const etherTypes = { ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
 
 /** The length of an Ethernet II header in bytes, without a VLAN tag. */
@@ -13,7 +16,7 @@ export interface EthernetFrame {
   readonly destination: Uint8Array
   readonly source: Uint8Array
   readonly etherType: number
-  /** May carry the padding of a short frame at its end. */
+  /** The bytes after the Ethernet header. They may end with the padding of a short frame. */
   readonly payload: Uint8Array
 }
 

@@ -24,11 +24,11 @@ export interface FrrNeighborConfig {
   /** The AS number presented to this neighbor instead of the router's (`local-as`). */
   readonly localAsn?: number
   readonly port: number
-  /** If absent, FRR's defaults of 180 and 60 seconds apply. */
+  /** The hold time and the keepalive interval. If they are absent, FRR's defaults of 180 and 60 seconds apply. */
   readonly timers?: { readonly holdMs: number; readonly keepaliveMs: number }
   readonly connectSeconds?: number
   readonly password?: string
-  /** A Secret that frr-k8s reads, in place of `password`. */
+  /** The Secret from which frr-k8s reads the password. It is used in place of `password`. */
   readonly passwordSecret?: { readonly name: string; readonly namespace?: string }
   readonly sourceAddress?: string
   readonly bfdProfile?: string
@@ -36,17 +36,17 @@ export interface FrrNeighborConfig {
   readonly multihop: boolean
   /** TTL security (RFC 5082): the maximum number of hops to the neighbor. FRR accepts either this or `multihop`. */
   readonly ttlSecurityHops?: number
-  /** Advertises both address families, regardless of the family of the neighbor's address. */
+  /** If true, both address families are advertised, regardless of the family of the neighbor's address. */
   readonly hasBothFamilies: boolean
-  /** Has no effect in FRR. It is kept because frr-k8s still has the field. */
+  /** The BGPPeer's `disableMP`. It has no effect in FRR, but frr-k8s still has the field. */
   readonly disableMP: boolean
-  /** Routes of the neighbor's families. Each prefix is in one group. */
+  /** The routes to advertise, limited to the neighbor's address families. Each prefix is in one group. */
   readonly routes: readonly NeighbourRoutes[]
 }
 
 /** Routes with the same attributes. */
 export interface NeighbourRoutes {
-  /** 0 selects FRR's default. */
+  /** The LOCAL_PREF of the routes. 0 selects FRR's default. */
   readonly localPref: number
   /** Standard communities such as `65000:1`, and large ones such as `65000:1:2`. */
   readonly communities: readonly string[]
@@ -54,7 +54,7 @@ export interface NeighbourRoutes {
   readonly med?: number
   /** How many times the AS number is prepended to the AS path, which has it once already. */
   readonly prepend?: number
-  /** Canonical CIDR text. */
+  /** The prefixes of the routes, in canonical CIDR notation. */
   readonly prefixes: readonly string[]
 }
 

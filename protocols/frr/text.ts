@@ -115,7 +115,7 @@ function filters(neighbour: FrrNeighborConfig, name: string, routerAsn: number):
         set: `${isLargeCommunity(community) ? "large-community" : "community"} ${wellKnownNames.get(community) ?? community} additive`,
       }),
     ),
-    // For the annotations troupe.dev/…. MetalLB's file has no such entries.
+    // These entries implement Troupe's own annotations. MetalLB's frr.conf has no such entries.
     ...routeMapEntries(
       routes,
       ({ med }) => (med === undefined ? [] : [med]),

@@ -30,7 +30,10 @@ const fieldHeaderBytes = 3
 const messageBytes = 13
 const tagBytes = 16
 const maxTags = 5
-/** Suspects that do not fit are left out. Overlay networks have an MTU below 1,500 bytes. */
+/**
+ * The size limit of a heartbeat without its authentication tags. It leaves room for the smaller MTU of overlay
+ * networks. Suspects that do not fit are left out.
+ */
 const maxBodyBytes = 1280 - maxTags * tagBytes
 const noCause = 255
 const scratch = Buffer.alloc(ethernetHeaderLength + maxBodyBytes + maxTags * tagBytes)
@@ -40,7 +43,7 @@ const scratchMessage = Buffer.alloc(messageBytes)
 /** Why a frame is not a valid heartbeat. `foreign` means that another protocol uses the experimental EtherType. */
 export type HeartbeatError = "foreign" | "malformed" | "unauthenticated"
 
-/** Key objects, because `createHmac` is several times slower with raw bytes. */
+/** The HMAC keys that authenticate heartbeats. They are key objects, because raw bytes make `createHmac` slower. */
 export type HeartbeatKeys = readonly KeyObject[]
 
 /** Derives the heartbeat keys from the gossip keys. Without gossip encryption, the key is public. */

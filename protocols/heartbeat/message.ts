@@ -1,6 +1,6 @@
 import type { Ip } from "../ip.ts"
 
-/** The index in each of these lists is the value on the wire. */
+/** The kinds of heartbeat messages. In this list and the next two, the index is the value on the wire. */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
 export const failureCauses = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
 export const claimPrecedences = ["none", "released", "second", "disputed", "first"] as const
@@ -20,16 +20,19 @@ export interface Heartbeat {
   readonly mac: string
   /** The recipient's node name. Empty in a hello or an alert. */
   readonly to: string
-  /** `session` and `sentMs` are the nonce of a ping, which its ack repeats. `sentMs` is on the pinging node's clock. */
+  /**
+   * A number that forms the nonce of a ping, together with `sentMs` from the pinging node's clock. The ack repeats
+   * both.
+   */
   readonly session: number
   readonly sentMs: number
-  /** In an ack: a byte that changes whenever the sender declares the recipient down. 0 if it never has. */
+  /** A counter byte that changes whenever the sender of an ack declares the recipient down. It is 0 if it never has. */
   readonly downCount: number
   /** Nodes that do not answer the sender. An ack lists only nodes that its ping listed. */
   readonly suspects: readonly HeartbeatSuspect[]
-  /** An ack lists the addresses of its ping. */
+  /** The sender's role for some Service addresses. An ack lists the same addresses as its ping. */
   readonly addresses: readonly HeartbeatAddressState[]
-  /** In an ack: an address of the sender that the recipient should check with ARP or NDP. */
+  /** An address of the sender that the recipient should check with ARP or NDP. Only an ack has one. */
   readonly sample: Ip | undefined
 }
 
@@ -38,7 +41,7 @@ export interface HeartbeatSuspect {
   readonly name: string
   /** The reason why the node is considered down. Set only in an ack. */
   readonly cause?: FailureCause
-  /** In an ack: the sender has declared the node down, so its verdict does not rest on its own pings alone. */
+  /** Set if the sender of an ack has declared the node down, so that `cause` does not rest on its own pings alone. */
   readonly isConfirmed?: true
 }
 
@@ -46,8 +49,9 @@ export interface HeartbeatSuspect {
 export interface HeartbeatAddressState {
   readonly ip: Ip
   /**
-   * `none`: the sender does not announce the address. `released`: it has just stopped. Otherwise it does, and ranks itself
-   * behind the recipient (`second`), ahead of it (`first`), or ahead only by facts that the recipient may lack (`disputed`).
+   * The sender's claim to the address. `none`: the sender does not announce the address. `released`: it has just
+   * stopped. Otherwise it does, and ranks itself behind the recipient (`second`), ahead of it (`first`), or ahead only
+   * by facts that the recipient may lack (`disputed`).
    */
   readonly precedence: (typeof claimPrecedences)[number]
 }

@@ -1,12 +1,15 @@
 import { createCipheriv, createDecipheriv, createHash } from "node:crypto"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** Messages are encrypted with AES-GCM and a key of 16, 24 or 32 bytes. */
+/** The length of the nonce. Messages are encrypted with AES-GCM and a key of 16, 24 or 32 bytes. */
 const NONCE_BYTES = 12
 const TAG_BYTES = 16
 const BLOCK_BYTES = 16
 
-/** Version 1 has no padding (protocol version 2 and later). Version 0 pads to whole blocks (PKCS #7, protocol version 1). */
+/**
+ * The version of memberlist's encryption format. Version 1 has no padding (protocol version 2 and later). Version 0
+ * pads to whole blocks (PKCS #7, protocol version 1).
+ */
 export type EncryptionVersion = 0 | 1
 
 /** The bytes that encryption adds to a packet: version, nonce and tag. */
@@ -22,7 +25,7 @@ export type EncryptionError =
 /** The key and nonce with which one message is encrypted. */
 export interface EncryptionParameters {
   readonly key: Uint8Array
-  /** 12 bytes, never used twice with the same key. */
+  /** The AES-GCM nonce of 12 bytes. It must never be used twice with the same key. */
   readonly nonce: Uint8Array
   readonly version?: EncryptionVersion
 }

@@ -8,7 +8,7 @@ const CLEAR = 256
 const END = 257
 const MIN_WIDTH = 9
 const MAX_WIDTH = 12
-/** The encoder clears its table one code before it is full. */
+/** The highest LZW code. The encoder clears its table when it reaches this code. */
 const LAST_CODE = (1 << MAX_WIDTH) - 1
 
 export type LzwError =

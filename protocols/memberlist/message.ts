@@ -76,7 +76,7 @@ export type DeadMessage = { readonly kind: "dead" } & DecodedStruct<typeof accus
 export type AliveMessage = { readonly kind: "alive" } & DecodedStruct<typeof aliveFields>
 export type UserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
 export type StreamError = { readonly kind: "error" } & DecodedStruct<typeof errorFields>
-/** One node of a push/pull. `state`: see `nodeState`. */
+/** One member's entry in a push/pull, the exchange of full member tables. `nodeState` lists the values of `state`. */
 export type PushPullNode = DecodedStruct<typeof pushPullNodeFields>
 /** The full member table, which two nodes exchange over TCP. */
 export interface PushPull {

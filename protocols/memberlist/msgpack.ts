@@ -3,7 +3,7 @@
  * memberlist uses: structs of integers, booleans, strings and bytes. It accepts the same forms as memberlist's Go codec.
  */
 export type MsgpackError =
-  /** `need` is the minimum length of the input, in bytes. */
+  /** The input ended early. `need` is its minimum length in bytes. */
   | { readonly kind: "truncated"; readonly need: number; readonly actual: number }
   | { readonly kind: "wrong-type"; readonly field: string; readonly byte: number }
   | { readonly kind: "out-of-range"; readonly field: string; readonly value: number }

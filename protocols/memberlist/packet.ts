@@ -29,11 +29,11 @@ export interface PacketEncodingOptions {
 /** The label and keys with which received packets are checked. */
 export interface PacketSecurity {
   readonly label: Uint8Array
-  /** Keys to try in order. Empty disables encryption. */
+  /** The decryption keys, which are tried in order. An empty list disables encryption. */
   readonly keys: readonly Uint8Array[]
   /** Called with the key that decrypted the message. */
   readonly fits?: (key: Uint8Array) => void
-  /** Also accepts plaintext, for enabling encryption in a running cluster. */
+  /** If true, unencrypted packets are accepted too. This allows enabling encryption in a running cluster. */
   readonly acceptPlain?: boolean
 }
 

@@ -95,7 +95,7 @@ const answers: Partial<Record<StreamDecodeError["kind"], string>> = {
  */
 const maxReparseFactor = 4
 const freeReading = 64 << 10
-/** Allowance for the label and the encryption header. */
+/** The bytes allowed for the label and the encryption header of a stream. */
 const headerBytes = 1024
 
 /** Decodes a stream incrementally from chunks of any size. Never throws. */

@@ -6,7 +6,7 @@ interface Field<T> {
   readonly zero: T
   read(reader: MsgpackReader, name: string): T
   write(writer: MsgpackWriter, value: T): void
-  /** Left out of the map when it has no value. */
+  /** Returns true if the value is empty, so that the field is left out of the encoded map. */
   readonly optional?: (value: T) => boolean
 }
 
@@ -57,7 +57,7 @@ type Value<F> = F extends Field<infer T> ? T : never
 export type DecodedStruct<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
 
 export interface Struct<T> {
-  /** The value is valid only if the reader has no error afterwards. */
+  /** Reads the struct. The result is valid only if the reader has no error afterwards. */
   read(reader: MsgpackReader): T
   write(writer: MsgpackWriter, value: T): void
 }

@@ -24,7 +24,7 @@ export type NdpVerdict =
       readonly decision: "reply"
       readonly target: Ip
       readonly senderIp: Ip
-      /** A view into the solicitation. */
+      /** The MAC of the soliciting host. It shares memory with the request frame. */
       readonly senderMac: Uint8Array
       /** The encoded reply. It shares no memory with the request. */
       readonly frame: Uint8Array

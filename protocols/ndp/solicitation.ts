@@ -10,7 +10,7 @@ export interface Solicitation {
   readonly source: Ip
   readonly destination: Ip
   readonly target: Ip
-  /** The Source Link-Layer Address option, as a view into the packet. */
+  /** The MAC in the Source Link-Layer Address option, if there is one. It shares memory with the packet. */
   readonly sourceLinkLayer: Uint8Array | undefined
 }
 
@@ -25,7 +25,7 @@ export type SolicitationError =
   | { readonly kind: "option-length"; readonly at: number; readonly actual: number }
   | { readonly kind: "multicast-target"; readonly target: Ip }
   | { readonly kind: "multicast-source"; readonly source: Ip }
-  /** IPv4-mapped addresses are invalid on the wire. */
+  /** The packet contains an IPv4-mapped address, which is invalid on the wire. */
   | { readonly kind: "ipv4-mapped"; readonly address: Ip }
   | { readonly kind: "unspecified-source"; readonly rule: "destination" | "source-link-layer" }
 

@@ -8,7 +8,7 @@ const ethernet = 1
 
 const padded = (length: number): number => (length + 3) & ~3
 
-/** Every block has its length before and after its body. */
+/** Encodes a pcapng block, whose body `fill` writes. The block's length stands before and after the body. */
 function blockOf(type: number, bodyLength: number, fill: (view: DataView, bytes: Uint8Array) => void): Uint8Array {
   const length = 12 + padded(bodyLength)
   const bytes = new Uint8Array(length)

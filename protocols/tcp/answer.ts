@@ -11,7 +11,7 @@ export type ProbeResponse =
   | {
       readonly kind: "segment"
       readonly segment: TcpSegment
-      /** The source MAC, as a view into the frame. */
+      /** The source MAC of the response. It shares memory with the received frame. */
       readonly mac: Uint8Array
     }
   /** An ICMP error reports that the packet was not delivered. */
@@ -28,7 +28,7 @@ export type ProbeResponseError =
   | { readonly kind: "ether-type"; readonly actual: number }
   | { readonly kind: "ip-version"; readonly actual: number }
   | { readonly kind: "header-length"; readonly actual: number }
-  /** Only the first fragment has the ports. */
+  /** The packet is an IP fragment. Only the first fragment has the ports. */
   | { readonly kind: "fragment" }
   | { readonly kind: "protocol"; readonly actual: number }
   | { readonly kind: "icmp-type"; readonly actual: number }
@@ -97,7 +97,10 @@ export const icmpReasons = {
   prohibited: "forbidden by a firewall",
 } as const
 
-/** By type, then by code: https://www.iana.org/assignments/icmp-parameters and icmpv6-parameters. */
+/**
+ * Descriptions of ICMP errors by type, then by code (https://www.iana.org/assignments/icmp-parameters and
+ * icmpv6-parameters).
+ */
 type Reasons = Readonly<Record<number, { readonly other: string; readonly [code: number]: string }>>
 const reasonsIpv4: Reasons = {
   3: {

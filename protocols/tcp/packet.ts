@@ -5,7 +5,7 @@ import { getIpFamily, type Ip, ipToBytes } from "../ip.ts"
 /** A TCP segment without options and data (RFC 9293 §3.1). */
 export interface TcpSegment {
   readonly source: Ip
-  /** Must have the same family as `source`. */
+  /** The destination address. It must have the same family as `source`. */
   readonly destination: Ip
   readonly sourcePort: number
   readonly destinationPort: number
@@ -19,7 +19,7 @@ export interface TcpSegment {
 export const tcpFlagBits = { syn: 2, rst: 4, ack: 16 } as const
 export const protocolNumbers = { icmp: 1, tcp: 6, udp: 17, icmpv6: 58 } as const
 export const tcpHeaderLength = 20
-/** Routers with TTL security accept only this value (RFC 5082 §3). */
+/** The TTL or hop limit of sent packets. Routers with TTL security accept only this value (RFC 5082 §3). */
 const hopLimit = 255
 const window = 64_240
 

@@ -29,11 +29,11 @@ export interface ViewModelOptions {
   readonly readErrors?: ReadonlyMap<string, string>
   /** Selects the Services to show. Pools count all Services. */
   readonly isInScope?: (service: JsonObject) => boolean
-  /** A lab's controller has no Pod. */
+  /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
   /** Fail-overs that the status objects do not show yet, by address. */
   readonly answering: ReadonlyMap<string, Layer2Announcer>
-  /** By node, the subnets of its interfaces, as far as they are known. */
+  /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
 }
 
@@ -157,7 +157,10 @@ function nodeModels(
     .sort(byName(({ name }) => name))
 }
 
-/** A speaker renews its report at least every 15 s. After a minute, the Node's status shows the failure. */
+/**
+ * The age after which a SilentNodeReport is ignored. A speaker renews its report at least every 15 s, and after a
+ * minute the Node's status shows the failure.
+ */
 const freshMs = 60_000
 
 /**

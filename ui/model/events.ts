@@ -4,11 +4,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { TimelineEvent } from "./view-model.ts"
 
-/** Entries of the same kind within this time are one event. */
+/** The time within which history entries of the same type are combined into one event. */
 const groupWithinMs = 2_000
 const maxDetails = 50
 
-/** Entry kinds by severity. All other kinds are neutral. */
+/** The types of history entries that are shown with the severity `good`. */
 const good = new Set<SourcedHistoryEntry["type"]>([
   "address-assigned",
   "announcement-started",

@@ -4,7 +4,7 @@ import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 import type { PoolModel, RangeModel } from "./view-model.ts"
 
-/** A shorter history gives no useful forecast. */
+/** The minimum length of history for a forecast. A shorter one gives no useful result. */
 const minHistoryMs = 86_400_000
 
 /**

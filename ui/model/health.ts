@@ -4,7 +4,7 @@ import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { Health, HealthItem, NodeModel, ViewModel } from "./view-model.ts"
 
 export interface HealthInput extends Pick<ViewModel, "nodes" | "services" | "routers" | "sessions"> {
-  /** Undefined if Pods cannot be read, and in a lab, whose controller has no Pod. */
+  /** True if a controller Pod is ready. Undefined if Pods cannot be read, and in a lab, whose controller has no Pod. */
   readonly hasReadyController: boolean | undefined
   readonly configurationErrors: readonly string[]
   /** Errors of the collections that cannot be read. */

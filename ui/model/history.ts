@@ -23,7 +23,7 @@ export interface FollowedHistory {
   /** Returns the view model at an earlier time, in Unix milliseconds. */
   readonly model: (atMs: number, now: ViewModel) => ViewModel
   readonly sessions: () => readonly SessionHistory[]
-  /** By node, the subnets of its interfaces. */
+  /** The subnets of each node's interfaces, by node name. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
   /** Returns the estimated milliseconds until each growing pool is full. */
   readonly fullInMs: (now: ViewModel) => Readonly<Record<string, number>>
@@ -34,10 +34,10 @@ export interface FollowedHistory {
 const maxKept = 300_000
 const maxGrouped = 10_000
 const maxShown = 1_000
-/** Each daemon needs its own connection through the API server. */
+/** The maximum number of daemons to follow. Each needs its own connection through the API server. */
 const maxFollowed = 200
 const waitSeconds = 20
-/** Entries are buffered this long, so that those of different nodes can be sorted. */
+/** How long history entries are buffered, so that those of different nodes can be sorted. */
 const gatherMs = 50
 /** Interval at which new daemons are discovered. */
 const discoveryIntervalMs = 30_000
@@ -59,7 +59,7 @@ export function followHistory(
   let entries: readonly SourcedHistoryEntry[] = []
   let pending: HistoryResponse[] = []
   let timer: NodeJS.Timeout | undefined
-  /** Also aborts pending requests, which would keep the process alive. */
+  /** Stops following. It also aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
 
   function scheduleDiscovery(delayMs: number): void {

@@ -2,9 +2,9 @@
 export interface ViewModel {
   /** The context of the kubeconfig, or the lab. */
   readonly cluster: string
-  /** Unix milliseconds. */
+  /** The time that the model describes, in Unix milliseconds. */
   readonly atMs: number
-  /** Sorted by name, like the other lists. */
+  /** The nodes of the cluster. Like the other lists, it is sorted by name. */
   readonly nodes: readonly NodeModel[]
   readonly services: readonly ServiceModel[]
   readonly pools: readonly PoolModel[]
@@ -17,10 +17,10 @@ export interface ViewModel {
 
 /** The verdict that the page and `top` show first. It rests on the cluster's objects, and not on probes. */
 export interface Health {
-  /** Such as "No problems found" or "3 problems". */
+  /** The overall state in a few words, such as "No problems found" or "3 problems". */
   readonly headline: string
   readonly severity: Severity
-  /** Such as "21/24 BGP sessions up". */
+  /** The key figures of the cluster, such as "21/24 BGP sessions up". */
   readonly counts: readonly HealthItem[]
   /** Failed checks, then those that could not be completed. */
   readonly problems: readonly HealthItem[]
@@ -55,7 +55,10 @@ export interface ViewModelUpdate {
 export interface NodeModel {
   readonly name: string
   readonly addresses: readonly string[]
-  /** `silent`: the node does not answer any other node. `not-known`: Pods cannot be read, or the model is historical. */
+  /**
+   * The state of the node's speaker. `silent` means that the node does not answer any other node. `not-known` means
+   * that Pods cannot be read, or that the model is historical.
+   */
   readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
   /** The reason why the node may not announce. Absent if it is eligible. */
   readonly problem?: string
@@ -65,21 +68,21 @@ export interface NodeModel {
 
 /** A Service of type LoadBalancer. */
 export interface ServiceModel {
-  /** `namespace/name`. */
+  /** The Service's `namespace/name`. */
   readonly key: string
   readonly addresses: readonly string[]
   readonly pool?: string
-  /** Such as `443/TCP`. Like `createdMs`, absent in historical models and in plans. */
+  /** The Service's ports, such as `443/TCP`. Like `createdMs`, they are absent in historical models and in plans. */
   readonly ports?: readonly string[]
-  /** Unix milliseconds. */
+  /** When the Service was created, in Unix milliseconds. */
   readonly createdMs?: number
-  /** Nodes that answer ARP and NDP for it: usually one. */
+  /** The nodes that answer ARP and NDP for the Service. There is usually one. */
   readonly layer2: readonly string[]
   /** The reason for a recent fail-over. Present until the ServiceL2Status names the new node. */
   readonly takeoverReason?: string
-  /** Nodes that announce it to BGP peers, and have a session with one of them. */
+  /** The nodes that announce the Service by BGP, and have a session with one of its peers. */
   readonly bgp: readonly string[]
-  /** Names of those BGP peers, if known. */
+  /** The names of the BGP peers to which the Service is announced, if they are known. */
   readonly routers?: readonly string[]
   /** The reason why the Service is pending or not announced. */
   readonly problem?: string
@@ -128,19 +131,19 @@ export interface SessionModel {
   /** The state in BGPSessionState, or "speaker not ready". */
   readonly state: string
   readonly bfd: string
-  /** Unix milliseconds. Absent: it is not established. */
+  /** When the session was established, in Unix milliseconds. Absent if it is not established. */
   readonly sinceMs?: number
   readonly lastError?: string
 }
 
 /** An entry of the timeline. */
 export interface TimelineEvent {
-  /** Unix milliseconds. */
+  /** The time of the event, in Unix milliseconds. */
   readonly atMs: number
   readonly severity: Severity
   readonly text: string
   readonly reason?: string
-  /** For a group of history entries, the texts of the first 50. */
+  /** The texts of the first 50 history entries, if the event stands for several. */
   readonly details?: readonly string[]
   /** Key of the Service that the event concerns. */
   readonly service?: string
@@ -148,7 +151,7 @@ export interface TimelineEvent {
 
 /** The past events of the cluster, or of one object. */
 export interface Timeline {
-  /** The newest first. */
+  /** The events, newest first. */
   readonly events: readonly TimelineEvent[]
   /** Total number of events, including those left out. */
   readonly count: number
@@ -160,7 +163,7 @@ export interface Timeline {
 export interface SessionHistory {
   readonly node: string
   readonly router: string
-  /** The oldest first. */
+  /** The times at which the session went up or down, oldest first. */
   readonly changes: readonly { readonly atMs: number; readonly up: boolean }[]
 }
 

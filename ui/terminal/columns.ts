@@ -5,9 +5,9 @@ export interface Column {
   readonly title: string
   /** The column may shrink to this width. Absent: its cells are never shortened. */
   readonly minWidth?: number
-  /** The column is left out if the table does not fit otherwise, the last one first. */
+  /** If true, the column is left out when the table does not fit otherwise. The last such column goes first. */
   readonly isOptional?: boolean
-  /** Cells are names, which are shortened so that they stay distinct. */
+  /** True if the cells are names. Names are shortened in such a way that they stay distinct. */
   readonly hasNames?: boolean
 }
 

@@ -18,7 +18,7 @@ export interface TopOptions extends ClusterOptions, ServiceScope {
 
 /** The additional content and keys of the screen in a lab. */
 export interface LabExtension {
-  /** Called twice a second. */
+  /** Returns the client's results and the router's table. It is called twice a second. */
   readonly observe: () => Promise<Pick<ScreenContent, "client" | "routes">>
   readonly keys: Readonly<Record<string, KeyAction>>
   /** Lines that stay on the screen. */

@@ -7,9 +7,9 @@ import { matchesFilter, type ViewState } from "./view-state.ts"
 
 /** Everything that the screen can show. The optional fields come from a lab. */
 export interface ScreenContent {
-  /** Undefined until the cluster has been read. */
+  /** The state of the cluster. Undefined until the cluster has been read. */
   readonly model: ViewModel | undefined
-  /** Oldest first. */
+  /** The recent events, oldest first. */
   readonly events: readonly TimelineEvent[]
   /** The result of the client's last request, by address. */
   readonly client?: ReadonlyMap<string, ClientResult>
@@ -83,7 +83,10 @@ function header(model: ViewModel | undefined, width: number): readonly string[] 
   ]
 }
 
-/** Problems are wrapped, since the end of a message often names the cause. Drained and excluded nodes follow as notes. */
+/**
+ * Renders the problems, followed by notes on drained and excluded nodes. Problems are wrapped and not truncated, since
+ * the end of a message often names the cause.
+ */
 function problemLines({ health, nodes }: ViewModel, state: ViewState, width: number): readonly string[] {
   const idle = Map.groupBy(
     nodes.filter(({ problem: ineligibleReason }) => ineligibleReason !== undefined),
@@ -101,7 +104,7 @@ function problemLines({ health, nodes }: ViewModel, state: ViewState, width: num
     )
 }
 
-/** Problems get up to half of the rows, events at least a tenth, and Services the rest. */
+/** Renders the overview. Problems get up to half of the rows, events at least a tenth, and Services the rest. */
 function overview(
   content: ScreenContent,
   model: ViewModel,

@@ -1,6 +1,6 @@
 /** The part of the screen's state that keys change. */
 export interface ViewState {
-  /** An empty filter matches everything. */
+  /** The text that rows must contain. An empty filter matches everything. */
   readonly filter: string
   /** True while the user edits the filter. */
   readonly isTyping: boolean

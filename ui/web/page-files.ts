@@ -31,7 +31,7 @@ const libraries = {
   "htm/preact": "htm/preact",
 }
 
-/** A release has the prepared files next to the program. */
+/** The file with the prepared static files. A release has it next to the program. */
 const packed = new URL("./page.json", import.meta.url)
 
 /** Returns the page's static files, from a release's page.json or from the sources. */

@@ -6,7 +6,7 @@ import { startDashboardContent, type ContentOptions } from "./content.ts"
 import { serveDashboard } from "./server.ts"
 
 export interface DashboardRunOptions extends ContentOptions {
-  /** 0 selects a free port. */
+  /** The port to listen on. 0 selects a free port. */
   readonly port: number
 }
 

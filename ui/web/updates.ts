@@ -13,7 +13,7 @@ export interface ViewModelUpdates {
   readonly stop: () => void
 }
 
-/** Changes within this time share one rebuild. */
+/** The debounce time. All changes within this time cause a single rebuild of the view model. */
 const debounceMs = 20
 const pollTimeoutMs = 20_000
 
@@ -85,7 +85,7 @@ export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates 
 interface Snapshot {
   readonly atMs: number
   readonly services: ReadonlyMap<string, ServiceModel>
-  /** The other fields, by name. */
+  /** The fields of the view model other than its Services, by name. */
   readonly parts: ReadonlyMap<string, unknown>
 }
 
@@ -101,7 +101,7 @@ const everythingIn = ({ atMs, services, parts }: Snapshot): Changes => ({
   removed: [],
 })
 
-/** Returns undefined if only the time has changed. */
+/** Compares two view models. Returns undefined if only the time has changed. */
 function changesSince(before: Snapshot | undefined, now: Snapshot): Changes | undefined {
   if (before === undefined) return everythingIn(now)
   const services = [...now.services.values()].filter((one) => !isSame(one, before.services.get(one.key)))
@@ -115,5 +115,5 @@ function changesSince(before: Snapshot | undefined, now: Snapshot): Changes | un
   }
 }
 
-/** Most Services are the same object in both view models: see `build-view-model.ts`. */
+/** Compares two Service models. Most are the same object, because `build-view-model.ts` reuses unchanged ones. */
 const isSame = (a: ServiceModel, b: ServiceModel | undefined): boolean => a === b || isDeepStrictEqual(a, b)

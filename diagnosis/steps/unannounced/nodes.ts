@@ -54,7 +54,10 @@ export function explainIneligibleNodes(
   }
 }
 
-/** With `externalTrafficPolicy: Local`, the cause is whatever excludes the nodes that have an endpoint. */
+/**
+ * Selects the nodes whose exclusion explains the failure. With `externalTrafficPolicy: Local`, these are the nodes that
+ * have an endpoint.
+ */
 function relevantNodes(
   { service, endpoints }: DiagnosisInput,
   all: ReadonlyMap<string, ExclusionReason>,

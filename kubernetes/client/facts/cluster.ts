@@ -2,7 +2,7 @@ import type { NamespaceFacts, NodeFacts, SpeakerPodFacts, Taint } from "../../..
 import { parseIp } from "../../../protocols/ip.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../json.ts"
 
-/** Converts a Node to facts. Like all converters in this folder, it never throws. */
+/** This file converts Nodes, Namespaces and speaker Pods to facts, the fields that Troupe uses. Nothing here throws. */
 
 export function toNodeFacts(node: JsonObject): NodeFacts {
   const metadata = getObjectAt(node, "metadata")

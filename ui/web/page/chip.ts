@@ -12,7 +12,7 @@ export interface ServiceFocus {
   readonly selected?: string
   /** Keys of further Services to highlight. */
   readonly highlighted?: ReadonlySet<string>
-  /** Cards show a count, and their addresses after a click. */
+  /** If true, a node's or router's card shows only the number of its addresses until the user clicks it. */
   readonly isCompact: boolean
 }
 
@@ -20,7 +20,7 @@ interface AddressesProps {
   readonly services: readonly ServiceModel[]
   readonly focus: ServiceFocus
   readonly protocol: "layer 2" | "BGP"
-  /** Name of the node or router. */
+  /** The name of the node or router whose addresses are shown. */
   readonly owner: string
 }
 

@@ -24,7 +24,7 @@ export function useExplanation(serviceModel: ServiceModel | undefined): Explaine
 
 interface DetailsProps {
   readonly service: string
-  /** Absent if the Service does not exist. */
+  /** The Service to show. Absent if it does not exist. */
   readonly serviceModel?: ServiceModel
   readonly view: string
   readonly explanation?: Explained

@@ -9,7 +9,7 @@ interface EventItemProps {
   readonly event: TimelineEvent
   /** The view in which the event's Service opens. Absent: the text is not a link. */
   readonly view?: string
-  /** Makes the time a button. */
+  /** Called when the user clicks the event's time. Without this handler, the time is not a button. */
   readonly onSelect?: (atMs: number) => void
   readonly isDimmed?: boolean
 }

@@ -17,7 +17,10 @@ interface MapProps extends Omit<ServiceFocus, "isCompact"> {
 
 /** Maximum number of nodes that are shown as cards. Larger clusters get small tiles. */
 const maxCards = 36
-/** Beyond these, cards show counts instead of addresses, and sessions are not drawn as lines. */
+/**
+ * The limits of the detailed map. With more nodes or Services, cards show counts instead of addresses, and sessions are
+ * not drawn as lines.
+ */
 const maxDetailed = { nodes: 4, services: 12 }
 
 /** Shows routers, nodes, their addresses, and the BGP sessions between them. */

@@ -41,10 +41,10 @@ function Pool({ pool: { name, autoAssign, ranges, usage, notes }, owners, fullIn
 /** Ranges are initially collapsed if the cluster has more assigned addresses than this. */
 const maxOpenAddresses = 24
 const maxCells = 256
-/** A larger range shows only its assigned addresses. */
+/** The size up to which a range shows all its addresses. A larger range shows only the assigned ones. */
 const maxLength = 64
 
-/** A pool is full only if all its ranges of a family are. */
+/** Shows the usage of one address family of a pool, summed over all its ranges. */
 function Usage({ pool, family, size, assigned }: PoolModel["usage"][number] & { readonly pool: string }) {
   const share = size === 0 ? 1 : Math.min(1, assigned / size)
   const severity = share === 1 ? "bad" : share >= 0.8 ? "warn" : "good"

@@ -4,13 +4,13 @@ import { request, RequestError } from "./api.ts"
 interface Options {
   /** Polling interval. Default: one request. */
   readonly everyMs?: number
-  /** A change of this value repeats the request. */
+  /** Any text whose change causes the request to be repeated. */
   readonly state?: string
-  /** Keeps the previous response until the new path has loaded. */
+  /** If true, the previous response is kept until the new path has loaded. */
   readonly isSteady?: boolean
 }
 
-/** Both fields are absent while the request is pending. */
+/** The state of an API request. Both fields are absent while the request is pending. */
 interface RequestState<T> {
   readonly answer?: T
   /** The error message. */
