@@ -1,10 +1,10 @@
 import type { GossipCommand, GossipCounters, Keyring } from "../cluster/messages.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
-import type { Snapshot } from "../config/snapshot.ts"
+import type { ConfigurationSnapshot } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, Context, ThreadEntry } from "../supervision/actor.ts"
 import type { Ip } from "../protocols/ip.ts"
-import { Replica } from "../supervision/desired-state.ts"
+import { DesiredStateReplica } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef } from "../supervision/system.ts"
 import type { WitnessStore } from "../cluster/witness/messages.ts"
@@ -16,13 +16,13 @@ import type { HandOverReply, Layer2Address, Layer2Command, Layer2TableHeader, La
 import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
 import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
-import type { BgpThread, RequiredBgpThreads, PeersCommand, PeersStatus } from "./peers/messages.ts"
+import type { PeeringThreadName, RequiredPeeringThreads, PeersCommand, PeersStatus } from "./peers/messages.ts"
 import { peersActor } from "./peers/peers.ts"
 import type { HistoryCommand } from "./history/messages.ts"
 import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
 import type { ObserverRequest, ProbeCommand } from "./probe/messages.ts"
 import { probeActor } from "./probe/probe.ts"
-import type { SecretAccess } from "./peers/sessions.ts"
+import type { PasswordSecretReader } from "./peers/sessions.ts"
 import type { ReportsCommand } from "./reports/messages.ts"
 import { reportsActor } from "./reports/reports.ts"
 import type { BgpCommand, PeerList, PeersUpdate, PrefixRoutes, RoutesReport } from "./session/messages.ts"
@@ -43,7 +43,7 @@ export interface SpeakerConfig {
     readonly observer?: ThreadEntry<ObserverRequest>
   }
   /** The FRR backend. Absent for native BGP. */
-  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: SecretAccess }
+  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: PasswordSecretReader }
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
   /** The settings of fast fail-over and conflict detection, which need gossip. Absent if both are off. */
@@ -83,16 +83,16 @@ export type SpeakerMessage =
 type Message =
   | SpeakerMessage
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
-  | { readonly kind: "bgp-thread-started"; readonly thread: BgpThread }
-  | RequiredBgpThreads
+  | { readonly kind: "bgp-thread-started"; readonly thread: PeeringThreadName }
+  | RequiredPeeringThreads
   /** The BGP or BFD thread has been unused for `unneededMs`. */
-  | { readonly kind: "unneeded"; readonly thread: BgpThread }
+  | { readonly kind: "unneeded"; readonly thread: PeeringThreadName }
   | { readonly kind: "announcer-started" }
   | { readonly kind: "peers-started" }
   | { readonly kind: "reports-started" }
   | { readonly kind: "api-started" }
   | { readonly kind: "api-exited" }
-  | { readonly kind: "accepted"; readonly snapshot: Snapshot }
+  | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot }
   | Layer2Table
   | PeersUpdate
 
@@ -103,7 +103,7 @@ interface SpeakerState {
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
   /** The state of the BGP and BFD threads. */
-  readonly bgpThreads: Readonly<Record<BgpThread, "absent" | "starting" | "running">>
+  readonly bgpThreads: Readonly<Record<PeeringThreadName, "absent" | "starting" | "running">>
   readonly peers: ActorRef<PeersCommand>
   readonly reports: ActorRef<ReportsCommand>
   readonly announcer: ActorRef<AnnouncerCommand>
@@ -111,11 +111,11 @@ interface SpeakerState {
   readonly nodeWatch: ActorRef<NodeWatchMessage> | undefined
   readonly api: ActorRef<never> | undefined
   /** The last accepted configuration, for a restarted announcer. */
-  readonly lastValid: Snapshot | undefined
+  readonly lastValid: ConfigurationSnapshot | undefined
   /** A replica of the layer 2 table, for a restarted announcer. */
-  readonly lastTable: Replica<Layer2TableHeader, Ip, Layer2Address>
+  readonly lastTable: DesiredStateReplica<Layer2TableHeader, Ip, Layer2Address>
   /** A replica of the BGP thread's desired state, for a restarted `peers` actor. */
-  readonly lastPeers: Replica<PeerList, string, PrefixRoutes>
+  readonly lastPeers: DesiredStateReplica<PeerList, string, PrefixRoutes>
   /**
    * The current gossip keys. A restarted gossip thread starts with its initial key, and is then sent these. Absent
    * before the first rotation.
@@ -239,8 +239,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       nodeWatch,
       api: undefined,
       lastValid: undefined,
-      lastTable: new Replica(),
-      lastPeers: new Replica(),
+      lastTable: new DesiredStateReplica(),
+      lastPeers: new DesiredStateReplica(),
       drained: false,
     }
   },
@@ -339,8 +339,8 @@ async function answerWithPeers(
 
 const withThread = (
   state: SpeakerState,
-  thread: BgpThread,
-  is: SpeakerState["bgpThreads"][BgpThread],
+  thread: PeeringThreadName,
+  is: SpeakerState["bgpThreads"][PeeringThreadName],
 ): SpeakerState => ({ ...state, bgpThreads: { ...state.bgpThreads, [thread]: is } })
 
 /** The time after which an unused BGP or BFD thread stops. It lets the thread close its sessions first. */
@@ -349,7 +349,7 @@ const unneededMs = 60_000
 /** Starts and stops the BGP and BFD threads on demand. Each costs about 14 MB. */
 function onThreadDemand(
   state: SpeakerState,
-  { hasPeers, bfd }: RequiredBgpThreads,
+  { hasPeers, bfd }: RequiredPeeringThreads,
   context: Context<Message>,
 ): SpeakerState {
   let next = state
@@ -367,7 +367,7 @@ function onThreadDemand(
   return next
 }
 
-function startThread(state: SpeakerState, thread: BgpThread, context: Context<Message>): SpeakerState {
+function startThread(state: SpeakerState, thread: PeeringThreadName, context: Context<Message>): SpeakerState {
   const { bgp, bfd } = state.config.threads
   const started = (): Message => ({ kind: "bgp-thread-started", thread })
   if (thread === "bgp") context.spawnThread({ id: "bgp", entry: bgp, started })
@@ -376,7 +376,7 @@ function startThread(state: SpeakerState, thread: BgpThread, context: Context<Me
   return withThread(state, thread, "starting")
 }
 
-function endThread(state: SpeakerState, thread: BgpThread, context: Context<Message>): SpeakerState {
+function endThread(state: SpeakerState, thread: PeeringThreadName, context: Context<Message>): SpeakerState {
   context.stop(state[thread])
   context.send(state.peers, { kind: "thread-ended", thread })
   return withThread(state, thread, "absent")

@@ -58,7 +58,7 @@ export interface EmbeddedApi {
   readonly url: string
   readonly chaos: FailureInjection
   /** Direct access to objects, with the same validation as over HTTP. */
-  readonly objects: ObjectAccess
+  readonly objects: DirectObjectClient
   readonly revision: () => number
   readonly counts: () => EmbeddedApiCounts
   /** Drops the watch history. Watches from an earlier revision get 410 Expired. */
@@ -76,7 +76,7 @@ export interface EmbeddedApiCounts {
   readonly slowWatchersClosed: number
 }
 
-export interface ObjectAccess {
+export interface DirectObjectClient {
   get(apiVersion: string, kind: string, name: string, namespace?: string): KubeObject | undefined
   list(apiVersion: string, kind: string, namespace?: string): KubeObject[]
   /**
@@ -207,7 +207,7 @@ function urlOf(listener: ApiListener): string {
   return `http://${address.family === "IPv6" ? `[${address.address}]` : address.address}:${address.port}`
 }
 
-function createIfAbsent(objects: ObjectAccess, object: JsonObject): void {
+function createIfAbsent(objects: DirectObjectClient, object: JsonObject): void {
   try {
     objects.create(object)
   } catch (error) {
@@ -239,7 +239,7 @@ function definitionObject(definition: ResourceDefinition): JsonObject {
   }
 }
 
-function objectAccess(registry: KindRegistry, resources: ResourceStore, store: Store): ObjectAccess {
+function objectAccess(registry: KindRegistry, resources: ResourceStore, store: Store): DirectObjectClient {
   const target = (
     apiVersion: string,
     kindName: string,

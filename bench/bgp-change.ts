@@ -8,7 +8,7 @@
 // It also measures the diff and the encoding alone, without the thread.
 import { setTimeout as sleep } from "node:timers/promises"
 import type { DesiredPeer, RouteGroup } from "../actors/session/messages.ts"
-import { diffRibOut, buildUpdates, type RouteContext } from "../protocols/bgp/rib-out.ts"
+import { diffRibOut, buildUpdates, type RibOutContext } from "../protocols/bgp/rib-out.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
@@ -59,7 +59,7 @@ async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets
 }
 
 function alone(): number[] {
-  const context: RouteContext = {
+  const context: RibOutContext = {
     myASN: 64512,
     peerASN: 64513,
     fourOctet: true,

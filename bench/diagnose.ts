@@ -9,7 +9,7 @@ import { type Lab, startLab } from "../lab/lab.ts"
 import { createLabLayout } from "../lab/layout.ts"
 import { buildLayer2Pool, buildService } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 import { readThreadCpuTimes } from "./support/threads.ts"
 
@@ -22,7 +22,7 @@ async function fill(lab: Lab): Promise<void> {
     await runIpBatch(namespace, [`route add local ${range} dev lo`, `addr add 10.20.255.${i + 1}/16 dev eth0`])
   for (const object of buildLayer2Pool("many", [range])) await lab.kube.apply(object)
   for (let i = 0; i < values.services; i++) await lab.kube.apply(buildService(`many-${i}`))
-  await until("an address for every Service", 120_000, async () => {
+  await pollUntil("an address for every Service", 120_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services
   })

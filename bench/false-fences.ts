@@ -17,7 +17,7 @@ import { setTimeout } from "node:timers/promises"
 import { uniformInt } from "pure-rand/distribution/uniformInt"
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
 import { systemNamespace } from "../lab/objects.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { withParentDeathSignal } from "../dev-cluster/process.ts"
 import { type PollingClient, startPollingClient } from "../dev-cluster/polling-client.ts"
@@ -130,7 +130,7 @@ async function loseNode(cluster: DevCluster, fencedPods: () => number): Promise<
   await setTimeout(reconnectedMs)
   await cluster.powerOff("node-1")
   const isSeen = async () => fencedPods() > 0 && (await listDeadNodeEvents(cluster)).size > 0
-  await until("a fenced Pod and an Event for a node without power", 40_000, isSeen)
+  await pollUntil("a fenced Pod and an Event for a node without power", 40_000, isSeen)
   console.log("node-1 lost its power, and was fenced")
 }
 

@@ -15,7 +15,7 @@ import { getNodeHost, type Lab, startLab } from "../lab/lab.ts"
 import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { createLabLayout } from "../lab/layout.ts"
 import { buildNode as nodeObject } from "../lab/objects.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { probe } from "../test/support/lab/arp-watch.ts"
 import { load, type LoadOptions, type Outcome } from "../test/support/lab/load.ts"
@@ -114,14 +114,14 @@ try {
   const prober = probe(lab, ip)
   const ready = async () => {
     // A speaker starts slowly on a busy machine.
-    await until("gossip to converge", 120_000, async () => {
+    await pollUntil("gossip to converge", 120_000, async () => {
       for (const name of all) {
         const status = await debugStatus(lab, name)
         if (status?.speakers !== all.length || status.liveness !== "on") return undefined
       }
       return true
     })
-    await until(`${leader} to answer`, 60_000, async () => (prober.now() === leader ? true : undefined))
+    await pollUntil(`${leader} to answer`, 60_000, async () => (prober.now() === leader ? true : undefined))
     if (lab.hasRouter) await waitForRoute(lab, `${routed}/32`, all, 60_000)
   }
   const perSecond = values.rate

@@ -16,7 +16,7 @@ import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
 import { systemNamespace } from "../lab/objects.ts"
 import { buildTroupeCommand } from "../lab/processes.ts"
 import { runProgram } from "../lab/run.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 const onSpeaker = ["none", "frames", "dead", "array", "names", "claims"] as const
@@ -128,7 +128,7 @@ async function controllerUnderAttack(lab: Lab): Promise<void> {
   const healthy = () => answers(() => net.connect({ host: "127.0.0.1", port: health }), "/healthz")
   const reviewed = () =>
     answers(() => tls.connect({ host: "127.0.0.1", port: webhook, rejectUnauthorized: false }), "/")
-  await until("the controller's ports", 60_000, async () => (await healthy()) && (await reviewed()))
+  await pollUntil("the controller's ports", 60_000, async () => (await healthy()) && (await reviewed()))
   for (const attack of onController) {
     if (!attacks.includes(attack)) continue
     const port = attack === "idle" ? health : webhook

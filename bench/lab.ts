@@ -10,7 +10,7 @@ import { startLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
 import { buildService } from "../lab/objects.ts"
 import { runProgram } from "../lab/run.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 parseBenchOptions({})
@@ -30,12 +30,12 @@ try {
     const applied = await runProgram("kubectl", ["--kubeconfig", getKubeconfigPath(lab.layout), "apply", "-f", file])
     if (applied.code !== 0) throw new Error(applied.error)
     const appliedMs = performance.now() - began
-    const ip = await until("an address", 20_000, () => waitForAddress(lab, object.metadata.name), 2)
+    const ip = await pollUntil("an address", 20_000, () => waitForAddress(lab, object.metadata.name), 2)
     const addressMs = performance.now() - began
-    await until("an answer", 20_000, async () => ((await curl(lab.layout, ip, 0.3)).ok ? true : undefined), 2)
+    await pollUntil("an answer", 20_000, async () => ((await curl(lab.layout, ip, 0.3)).ok ? true : undefined), 2)
     if (i > 0) rows.push({ apply: appliedMs, address: addressMs, curl: performance.now() - began })
     await lab.kube.remove(object)
-    await until("the end of the Service", 20_000, async () =>
+    await pollUntil("the end of the Service", 20_000, async () =>
       (await waitForAddress(lab, object.metadata.name)) === undefined ? true : undefined,
     )
   }

@@ -8,7 +8,7 @@ import { setTimeout } from "node:timers/promises"
 import type { LabObject } from "../lab/kube.ts"
 import { buildLabConfiguration, buildLayer2Pool, buildService, systemNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../dev-cluster/demo.ts"
 import { addClusterService, buildDemoDeployment, installTroupe, waitForSpeakers } from "../dev-cluster/troupe.ts"
@@ -59,7 +59,7 @@ async function addManyServices(cluster: DevCluster, count: number): Promise<void
   await cluster.apply(buildLayer2Pool("many", ["198.18.0.0/16"]))
   const more = Array.from({ length: count }, (_, i) => buildService(`more-${i}`, "many"))
   for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
-  await until("addresses for all", 300_000, async () => {
+  await pollUntil("addresses for all", 300_000, async () => {
     const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as { items: LabObject[] }
     return items.filter((one) => getServiceIps(one).length > 0).length > count
   })

@@ -8,7 +8,7 @@ import { type Lab, startLab } from "../lab/lab.ts"
 import { createLabLayout } from "../lab/layout.ts"
 import { buildLayer2Pool, buildService } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 import { readThreadCpuTimes } from "./support/threads.ts"
@@ -21,11 +21,11 @@ const pool = buildLayer2Pool("rest", ["198.51.100.0/24"])
 async function fill(lab: Lab, liveness: boolean): Promise<void> {
   for (const object of pool) await lab.kube.apply(object)
   for (let i = 0; i < values.services; i++) await lab.kube.apply(buildService(`rest-${i}`))
-  await until("an address for every Service", 60_000, async () => {
+  await pollUntil("an address for every Service", 60_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services ? true : undefined
   })
-  await until("speakers that know each other", 60_000, async () => {
+  await pollUntil("speakers that know each other", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
       if (status?.speakers !== lab.layout.nodes.length) return undefined

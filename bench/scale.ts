@@ -13,7 +13,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { promisify } from "node:util"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import { get } from "../test/support/cli/get.ts"
 import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
 import { apiAddress, type BenchCluster, ip, serviceAddress, startBenchCluster } from "./scale/cluster.ts"
@@ -180,7 +180,7 @@ async function start(cluster: BenchCluster): Promise<void> {
       await each(daemons, async (daemon) => {
         await (role === "speaker"
           ? daemon.announced()
-          : until("the first lists", 120_000, async () => daemon.cpuMs() > 0 && daemon.apiBytes() > 100_000))
+          : pollUntil("the first lists", 120_000, async () => daemon.cpuMs() > 0 && daemon.apiBytes() > 100_000))
         for (let bytes = 0; daemon.apiBytes() > bytes + 20_000; await daemon.idle()) bytes = daemon.apiBytes()
         record(
           `start among 5,000 ClusterIP Services and 1,000 Nodes: ${role}, MB from the API`,

@@ -7,11 +7,11 @@
 // kube-controller-manager and Troupe's controller. Each run prints the roles that the node really had, and the controllers' log.
 import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { routeApiTraffic, runShellOnHost, stackedPackages } from "../dev-cluster/stacked.ts"
+import { routeApiTraffic, runShellOnHost, stackedControlPlanePackages } from "../dev-cluster/stacked.ts"
 import { addClusterService, installTroupe } from "../dev-cluster/troupe.ts"
 import { waitForArpReply } from "../lab/actions.ts"
 import type { Host } from "../lab/layout.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
 import { apiServersOf, findLeaders, moveEtcdLeader, moveManagerAway, pinApiServer } from "./dead-node/roles.ts"
@@ -24,7 +24,7 @@ const results = new Results()
 /** Picks a node, and gives it this role and no other. */
 async function prepare(cluster: DevCluster, role: string) {
   const { layout } = cluster
-  const leaders = await until("the leaders", 60_000, () => findLeaders(cluster).catch(() => undefined), 1_000)
+  const leaders = await pollUntil("the leaders", 60_000, () => findLeaders(cluster).catch(() => undefined), 1_000)
   const fits = (leader: keyof typeof leaders, { name }: Host) => (leaders[leader] === name) === (role === leader)
   const candidates = layout.nodes.filter((node) => fits("controller", node))
   const victim = candidates.find((node) => fits("manager", node)) ?? candidates[0]
@@ -43,7 +43,7 @@ async function measure(cluster: DevCluster, role: string, ipByNode: ReadonlyMap<
   const lost = Promise.withResolvers<number>()
   let actualRoles: string[] = []
   async function choose() {
-    await until(
+    await pollUntil(
       `${victim.name} to announce ${ip}`,
       60_000,
       async () => (await waitForArpReply(cluster, ip)) === victim.name,
@@ -72,7 +72,7 @@ async function printFirstUpdate(node: Host, countBefore: string, lost: Promise<n
   const lostMs = await lost
   // Scrapes cost CPU time, so none runs while the speakers detect the failure.
   await setTimeout(1_000)
-  await until("a watch event", 60_000, async () => (await countUpdates(node)) !== countBefore, 250)
+  await pollUntil("a watch event", 60_000, async () => (await countUpdates(node)) !== countBefore, 250)
   console.log(`  ${Date.now() - lostMs} ms: the speaker of ${node.name} has received a watch event`)
 }
 
@@ -112,7 +112,7 @@ async function measureAll(cluster: DevCluster): Promise<void> {
     }
 }
 
-const needs = { ...stackedPackages, etcdctl: "etcd-client" }
+const needs = { ...stackedControlPlanePackages, etcdctl: "etcd-client" }
 const isDone = await onClusters({ names: ["stacked"], stacked: true, needs }, (all) => Promise.all(all.map(measureAll)))
 results.print()
 process.exit(isDone ? 0 : 1)

@@ -7,7 +7,7 @@
 // `--seconds` is the length of the pause. `--after` is the controller's `--dead-node-after`, in seconds.
 import { setTimeout } from "node:timers/promises"
 import { runProgram } from "../lab/run.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { startPollingClient } from "../dev-cluster/polling-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
@@ -43,7 +43,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
   const client = startPollingClient(cluster.layout.client.namespace, ip)
   try {
     const answers = () => client.results.filter(({ answer }) => answer === node)
-    await until(`answers of ${node}`, 30_000, async () => answers().length > 5)
+    await pollUntil(`answers of ${node}`, 30_000, async () => answers().length > 5)
     const fromMs = performance.now()
     await standStill(cluster, node, seconds)
     await setTimeout(healedMs)

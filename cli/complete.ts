@@ -1,7 +1,7 @@
 import type { Command, Option } from "commander"
 import { type ResourceType, parseResourceType, resourceTypeNames } from "../admin/connect/target.ts"
 import { normalizeArguments } from "./command.ts"
-import type { NameKind } from "./live-names.ts"
+import type { CompletionNameKind } from "./live-names.ts"
 
 /** The resource types that each command takes as arguments. The first one is the default. */
 const argumentTypes: Readonly<Record<string, readonly ResourceType[]>> = {
@@ -15,7 +15,7 @@ const argumentTypes: Readonly<Record<string, readonly ResourceType[]>> = {
   get: ["service", "pool", "peer", "node"],
 }
 
-const optionKinds: Readonly<Record<string, NameKind>> = {
+const optionKinds: Readonly<Record<string, CompletionNameKind>> = {
   namespace: "namespace",
   troupeNamespace: "namespace",
   node: "node",
@@ -30,7 +30,7 @@ export async function listCompletions(program: Command, words: readonly string[]
 }
 
 async function candidates({ command, pending, values, operands }: Line, last: string): Promise<readonly string[]> {
-  const live = async (kind: NameKind | undefined) =>
+  const live = async (kind: CompletionNameKind | undefined) =>
     kind === undefined ? [] : (await import("./live-names.ts")).fetchCompletionNames(kind, values)
   if (pending !== undefined) return pending.argChoices ?? live(optionKinds[pending.attributeName()])
   if (last.startsWith("-"))

@@ -57,7 +57,7 @@ export const addServiceOptions = (command: TroupeCommand): TroupeCommand =>
  * Accepts -n and -A on a command that selects no Services, as kubectl does for cluster-scoped resources. An -n other than
  * Troupe's namespace gets a warning, or an error where the command deletes something.
  */
-export const markClusterScoped = (command: TroupeCommand, mismatch: "warn" | "refuse" = "warn"): TroupeCommand =>
+export const addClusterScopedOptions = (command: TroupeCommand, mismatch: "warn" | "refuse" = "warn"): TroupeCommand =>
   command
     .addOption(new Option("-n, --namespace <name>").hideHelp())
     .addOption(new Option("-A, --all-namespaces").hideHelp())

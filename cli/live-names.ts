@@ -9,21 +9,21 @@ import { listCollection } from "../admin/manifests/cluster.ts"
 import { namespaceCollection, nodeCollection } from "../kubernetes/client/collections.ts"
 import { configurationCollections } from "../kubernetes/client/facts/configuration.ts"
 import { asArray, getObjectAt, asString } from "../kubernetes/client/json.ts"
-import { findDefaultConfig } from "../kubernetes/client/default-config.ts"
+import { findDefaultKubeconfig } from "../kubernetes/client/default-config.ts"
 
 /** The kinds of names that shell completion can list. */
-export type NameKind = ResourceType | "namespace" | "context" | "lab"
+export type CompletionNameKind = ResourceType | "namespace" | "context" | "lab"
 
 /** Lists names for shell completion. Returns none on any error. Leaves out names that a shell would expand. */
 export async function fetchCompletionNames(
-  kind: NameKind,
+  kind: CompletionNameKind,
   options: ClusterOptions & ServiceScope,
 ): Promise<readonly string[]> {
   const names = await readNames(kind, options).catch(() => [])
   return names.filter((name) => /^[\w.:/@-]+$/.test(name))
 }
 
-async function readNames(kind: NameKind, options: ClusterOptions & ServiceScope): Promise<readonly string[]> {
+async function readNames(kind: CompletionNameKind, options: ClusterOptions & ServiceScope): Promise<readonly string[]> {
   if (kind === "lab") return listRunningLabs()
   if (kind === "context") return contextNames(options)
   return withCluster(options, async (cluster) => {
@@ -46,7 +46,7 @@ async function readNames(kind: NameKind, options: ClusterOptions & ServiceScope)
 }
 
 function contextNames({ kubeconfig }: ClusterOptions): readonly string[] {
-  const files = kubeconfig === undefined ? findDefaultConfig() : [kubeconfig]
+  const files = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   if (files === undefined || files === "pod") return []
   return files
     .flatMap((file) => asArray(getObjectAt(parse(fs.readFileSync(file, "utf8")))["contexts"]))

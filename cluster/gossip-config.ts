@@ -1,7 +1,7 @@
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import { encryptionOverheadBytes, deriveMetallbKeys } from "../protocols/memberlist/encryption.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import { type ProfileName, type SwimSettings, resolveSwimSettings } from "./swim/settings.ts"
+import { type SwimProfileName, type SwimSettings, resolveSwimSettings } from "./swim/settings.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
 import type { NodeMeta } from "./node-meta.ts"
 
@@ -17,7 +17,7 @@ export interface GossipConfig {
   /** The raw content of MetalLB's secret, from which the AES-256 key is derived. Absent or empty disables encryption. */
   readonly secretKey?: Uint8Array | string
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
-  readonly profile: ProfileName | Partial<SwimSettings>
+  readonly profile: SwimProfileName | Partial<SwimSettings>
   /**
    * If true, all traffic is ignored until the first `peers` message. Otherwise a speaker that has not reached the API
    * server could be elected for addresses that it does not know.

@@ -2,7 +2,7 @@ import { decodePacket, encodePacket, type PacketSecurity } from "../protocols/me
 import { deriveMetallbKeys, type EncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import type { NetworkError, TcpListener, UdpPort } from "../supervision/environment.ts"
+import type { NetworkError, TcpListener, BoundUdpSocket } from "../supervision/environment.ts"
 import { type GossipConfig, parsePeer, type ResolvedGossipConfig, resolveGossipConfig } from "./gossip-config.ts"
 import {
   formatNodeAddress,
@@ -18,7 +18,7 @@ import { KnownMemberAddresses } from "./known-ring.ts"
 import type { GossipCommand, GossipCounters, GossipKeys, Members, VerifyRequest } from "./messages.ts"
 import { openGossipSockets } from "./sockets.ts"
 import { encodeNodeMeta } from "./node-meta.ts"
-import { PeerKeys } from "./peer-keys.ts"
+import { PeerEncryptionKeys } from "./peer-keys.ts"
 import { GossipStreams } from "./streams.ts"
 import { ErrorCounter } from "./error-counter.ts"
 
@@ -40,11 +40,11 @@ interface GossipState {
   readonly machine: MachineState
   /** Whether inbound traffic is handled. If it starts closed, the first `peers` message opens it. */
   readonly inbound: { open: boolean }
-  readonly udp: UdpPort
+  readonly udp: BoundUdpSocket
   readonly listener: TcpListener
   readonly streams: GossipStreams
   readonly ring: KnownMemberAddresses
-  readonly peerKeys: PeerKeys
+  readonly peerKeys: PeerEncryptionKeys
   readonly errorCounter: ErrorCounter
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
   readonly datagrams: { received: number; read: number }
@@ -143,7 +143,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const inbound = { open: !config.isSilentUntilPeers }
   const dispatch = (event: SwimEvent) => context.send(self, { kind: "machine", event })
   const ring = new KnownMemberAddresses()
-  const peerKeys = new PeerKeys(keys)
+  const peerKeys = new PeerEncryptionKeys(keys)
   const errorCounter = new ErrorCounter(log)
   const datagrams = { received: 0, read: 0 }
   const streams = new GossipStreams({

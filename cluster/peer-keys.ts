@@ -4,7 +4,7 @@ import { maxRingSize } from "../protocols/memberlist/numbers.ts"
  * Tracks the encryption key of each peer address. MetalLB's versions derive different keys from one Secret, so this
  * node accepts all of them and replies with the key that the peer used.
  */
-export class PeerKeys {
+export class PeerEncryptionKeys {
   #keys: readonly Uint8Array[]
   readonly #byAddress = new Map<string, Uint8Array>()
   /** The key for an address that has sent nothing yet. */

@@ -4,14 +4,14 @@ import type {
   Network,
   TcpListener,
   UdpHandlers,
-  UdpPort,
+  BoundUdpSocket,
 } from "../supervision/environment.ts"
 
 /** The maximum number of attempts to bind port 0. The UDP port that the kernel selects may be in use for TCP. */
 const MAX_BIND_ATTEMPTS = 20
 
 export interface GossipSockets {
-  readonly udp: UdpPort
+  readonly udp: BoundUdpSocket
   readonly listener: TcpListener
 }
 

@@ -4,16 +4,16 @@ import type { PushPull, StreamMessage } from "../protocols/memberlist/message.ts
 import type { PacketSecurity } from "../protocols/memberlist/packet.ts"
 import {
   formatErrorReply,
-  packStream,
+  encodeAndCompressStream,
   StreamDecoder,
   type StreamDirection,
-  wrapStream,
+  encryptAndLabelStream,
 } from "../protocols/memberlist/stream.ts"
 import type { Network, TcpConnection, TcpHandlers } from "../supervision/environment.ts"
 import { type StreamUsage, inboundStreamLimits, selectEviction } from "./stream-eviction.ts"
 import type { KnownMemberAddresses } from "./known-ring.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
-import type { PeerKeys } from "./peer-keys.ts"
+import type { PeerEncryptionKeys } from "./peer-keys.ts"
 
 export interface StreamsOptions {
   readonly network: Network
@@ -21,7 +21,7 @@ export interface StreamsOptions {
   readonly compress: boolean
   /** The source address of streams that this node opens. */
   readonly sourceAddress: string | undefined
-  readonly peerKeys: PeerKeys
+  readonly peerKeys: PeerEncryptionKeys
   /** Returns the key with a new nonce for one message, or undefined if encryption is off. */
   readonly sealing: (key: Uint8Array | undefined) => EncryptionParameters | undefined
   readonly inboundTimeoutMs: number
@@ -228,15 +228,19 @@ export class GossipStreams {
   #encode(message: StreamMessage, direction: StreamDirection, to: string): Uint8Array {
     const { security, sealing, peerKeys } = this.#options
     const seal = sealing(peerKeys.of(to))
-    return wrapStream(this.#pack(message), { direction, label: security.label, ...(seal ? { sealing: seal } : {}) })
+    return encryptAndLabelStream(this.#pack(message), {
+      direction,
+      label: security.label,
+      ...(seal ? { sealing: seal } : {}),
+    })
   }
 
   /** Caches the encoded state. Encoding 5000 nodes takes 50 ms, and an attacker can replay small requests. */
   #pack(message: StreamMessage): Uint8Array {
     const { compress } = this.#options
-    if (message.kind !== "push-pull") return packStream(message, compress)
+    if (message.kind !== "push-pull") return encodeAndCompressStream(message, compress)
     if (this.#table === undefined || !isSameTable(this.#table.message, message))
-      this.#table = { message, packed: packStream(message, compress) }
+      this.#table = { message, packed: encodeAndCompressStream(message, compress) }
     return this.#table.packed
   }
 

@@ -18,7 +18,7 @@ const reconcileBounds: readonly number[] = [
 export type WorkResult = "success" | "error" | "requeue_after"
 
 /** The metrics of one work queue, as client-go and controller-runtime define them. */
-export interface WorkCounts {
+export interface WorkQueueCounts {
   /** Number of keys in the queue. */
   readonly depth: number
   readonly active: number
@@ -34,7 +34,7 @@ export interface WorkCounts {
 }
 
 /** Records the metrics of a work queue. */
-export interface WorkMeter {
+export interface WorkQueueMeter {
   /** Records that `key` was queued. Has no effect if it is in the queue already. */
   add(key: string): void
   /** Records the start of a reconcile. A key that was not queued counts as queued now. */
@@ -42,11 +42,11 @@ export interface WorkMeter {
   end(key: string, result: WorkResult): void
   /** Forgets a queued or running key. Omit `key` to forget all. */
   drop(key?: string): void
-  read(): WorkCounts
+  read(): WorkQueueCounts
 }
 
-/** Creates a WorkMeter that reads a monotonic clock in milliseconds. */
-export function createWorkMeter(nowMs: () => number): WorkMeter {
+/** Creates a WorkQueueMeter that reads a monotonic clock in milliseconds. */
+export function createWorkQueueMeter(nowMs: () => number): WorkQueueMeter {
   const waiting = new Map<string, number>()
   const running = new Map<string, number>()
   const results: Record<WorkResult, number> = { success: 0, error: 0, requeue_after: 0 }

@@ -11,7 +11,7 @@ import {
   type CommunityAliases,
   type Community,
   compareCommunities,
-  mayBeAlias,
+  mayBeCommunityAlias,
   resolveCommunity,
 } from "./communities.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
@@ -74,7 +74,7 @@ function readOne(
     if (community.ok) resolved.set(community.value.text, community.value)
     else {
       const error = `${community.error}\ninvalid community ${quoteGoString(text)} in BGP advertisement`
-      addError("communities", error, mayBeAlias(text) ? "transient" : undefined)
+      addError("communities", error, mayBeCommunityAlias(text) ? "transient" : undefined)
     }
   }
   const med = readIntegerAnnotation(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, addError)

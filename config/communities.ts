@@ -76,7 +76,7 @@ export function readCommunityAliases(
 }
 
 /** Returns true if the text is not in community syntax, so it may name an alias that is defined later. */
-export const mayBeAlias = (text: string): boolean => ![2, 4].includes(text.split(":").length)
+export const mayBeCommunityAlias = (text: string): boolean => ![2, 4].includes(text.split(":").length)
 
 /** Resolves an alias, or else parses the text as a community. */
 export function resolveCommunity(text: string, aliases: CommunityAliases): Result<Community, string> {

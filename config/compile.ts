@@ -16,7 +16,7 @@ import { validateTypes } from "./resources/check.ts"
 import type { TypedSchema } from "./resources/schema.ts"
 import { specSchemas } from "./resources/specs.ts"
 import { matchesAnySelector, validateSelector } from "./selector.ts"
-import type { Snapshot } from "./snapshot.ts"
+import type { ConfigurationSnapshot } from "./snapshot.ts"
 
 export interface CompileOptions {
   /** The node to compile for. Peers and BGPAdvertisements of other nodes are omitted and not validated. */
@@ -35,7 +35,7 @@ export interface CompileOptions {
 export function compileConfiguration(
   facts: ConfigurationFacts,
   { nodeName, namespace = "metallb-system", mode = "native" }: CompileOptions = {},
-): Result<Snapshot, readonly ValidationError[]> {
+): Result<ConfigurationSnapshot, readonly ValidationError[]> {
   const errors: ValidationError[] = []
   const labels = facts.nodes.find(({ name }) => name === nodeName)?.labels
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(

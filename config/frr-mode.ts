@@ -6,7 +6,7 @@ import { parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, ResourceFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
 import { matchesAnySelector } from "./selector.ts"
-import type { PeerForFrr } from "./snapshot.ts"
+import type { FrrPeerSettings } from "./snapshot.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
@@ -86,7 +86,7 @@ function shareNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boo
 }
 
 /** Returns a peer's FRR settings. A missing timer is derived from the other one, as in MetalLB. */
-export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDProfileSpec>): PeerForFrr {
+export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDProfileSpec>): FrrPeerSettings {
   const { myASN, holdTime, keepaliveTime, passwordSecret: secret } = spec
   const configuredKeepaliveMs = keepaliveTime === undefined ? undefined : parseDurationMs(keepaliveTime)
   const holdMs =

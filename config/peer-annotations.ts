@@ -6,7 +6,7 @@ import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPPeerSpec, SecretFacts } from "./facts.ts"
 import type { AddError } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
-import type { Peer, PeerAuthentication, PeerImport, PeerSession } from "./snapshot.ts"
+import type { Peer, PeerAuthentication, PeerImportSettings, PeerSession } from "./snapshot.ts"
 
 type Annotations = Readonly<Record<string, string>>
 
@@ -115,7 +115,10 @@ function oneOf<T extends string>(
   return found ?? values[0]
 }
 
-const actions: readonly [PeerImport["beyondMaximum"], PeerImport["beyondMaximum"]] = ["warn", "shutdown"]
+const actions: readonly [PeerImportSettings["beyondMaximum"], PeerImportSettings["beyondMaximum"]] = [
+  "warn",
+  "shutdown",
+]
 /** Upper bound of the prefix limit, because imported routes use memory here and in the kernel. */
 const maxImportLimit = 100_000
 const defaultMaximum = 1_000
@@ -127,7 +130,11 @@ const defaultTable = 1790
 /** The reserved routing tables: default, main and local. */
 const hostTables: ReadonlySet<number> = new Set([253, 254, 255])
 
-function readImport(annotations: Annotations, { vrf }: BGPPeerSpec, addError: AddError): PeerImport | undefined {
+function readImport(
+  annotations: Annotations,
+  { vrf }: BGPPeerSpec,
+  addError: AddError,
+): PeerImportSettings | undefined {
   const text = annotations[`${apiGroup}/import-prefixes`]
   const maximum = readIntegerAnnotation(
     annotations,

@@ -7,7 +7,7 @@ import type { IPAddressPoolSpec, LabelSelector, NamespaceFacts, ResourceFacts } 
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
 import { quoteGoString, formatSelector } from "./go-text.ts"
 import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelector } from "./selector.ts"
-import type { Pool, PoolAllocation } from "./snapshot.ts"
+import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
 /** A pool before advertisements are attached. `entries` has the CIDR blocks of each item of `addresses`. */
@@ -120,7 +120,7 @@ function readAllocation(
   spec: IPAddressPoolSpec["serviceAllocation"],
   namespaces: readonly NamespaceFacts[],
   addError: AddError,
-): PoolAllocation | undefined {
+): PoolServiceAllocation | undefined {
   if (spec === undefined) return undefined
   const { namespaces: named = [], namespaceSelectors = [], serviceSelectors = [] } = spec
   const field = (name: string) => `serviceAllocation.${name}`

@@ -5,7 +5,7 @@ import type { BFDProfileSpec, LabelSelector } from "./facts.ts"
 import type { SecretText } from "./secret-text.ts"
 
 /** A validated, immutable configuration. */
-export interface Snapshot {
+export interface ConfigurationSnapshot {
   /** The pools by name, in name order. */
   readonly pools: ReadonlyMap<string, Pool>
   /** The BGP peers, in name order. */
@@ -24,14 +24,14 @@ export interface Pool {
   /** Set if a speaker must probe each address before it is assigned, as `troupe.dev/probe-before-assign` requests. */
   readonly probeBeforeAssign?: true
   /** The `serviceAllocation`. If absent, every Service can use the pool. */
-  readonly allocation?: PoolAllocation
+  readonly allocation?: PoolServiceAllocation
   /** The L2Advertisements that select the pool, in name order. */
   readonly l2Advertisements: readonly L2Advertisement[]
   readonly bgpAdvertisements: readonly BGPAdvertisement[]
 }
 
 /** A pool's resolved `serviceAllocation`. */
-export interface PoolAllocation {
+export interface PoolServiceAllocation {
   readonly priority: number
   /** The namespaces that are listed by name or matched by `namespaceSelectors`. */
   readonly namespaces: ReadonlySet<string>
@@ -89,11 +89,11 @@ export interface Peer {
   /** The peer's BFD profile, if it uses BFD (RFC 5882). */
   readonly bfd?: BFDProfileSpec
   /** Additional settings for FRR. Absent with the built-in BGP. */
-  readonly frr?: PeerForFrr
+  readonly frr?: FrrPeerSettings
 }
 
 /** The BGPPeer settings that only the FRR backends need. */
-export interface PeerForFrr {
+export interface FrrPeerSettings {
   /** The ASN of `router bgp`. The peer sees `session.myASN`. */
   readonly myASN: number
   readonly multihop?: true
@@ -142,7 +142,7 @@ export interface PeerSession {
   /** The port on which the peer may connect. If absent, the speaker does not listen for it. */
   readonly listenPort?: number
   /** Imports the peer's routes into a kernel routing table. */
-  readonly import?: PeerImport
+  readonly import?: PeerImportSettings
 }
 
 /** A TCP-AO master key tuple (RFC 5925 §3.1). */
@@ -155,7 +155,7 @@ export interface PeerAuthentication {
 }
 
 /** The route import settings of a peer. */
-export interface PeerImport {
+export interface PeerImportSettings {
   /** The import filter, as validated input for `parsePrefixRange`. */
   readonly prefixes: readonly string[]
   /** Prefix limit across all families. */

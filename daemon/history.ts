@@ -1,5 +1,5 @@
 import os from "node:os"
-import { charactersPerEntry } from "../actors/history/entry-list.ts"
+import { historyEntryBudgetChars } from "../actors/history/entry-list.ts"
 import { type HistoryConfig, historyActor, historyMailbox, historyRef } from "../actors/history/history.ts"
 import type { HistoryCommand, HistoryMetrics, HistoryPage, HistoryQuery } from "../actors/history/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
@@ -57,7 +57,7 @@ export function startHistory(
   const files =
     directory === ""
       ? undefined
-      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * charactersPerEntry, log)
+      : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * historyEntryBudgetChars, log)
   const config = omitUndefined<HistoryConfig>({
     maxEntries,
     files,

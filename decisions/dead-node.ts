@@ -1,7 +1,7 @@
 import type { NodeSilence } from "../cluster/node-watch/watch.ts"
 import type { Verdict } from "./verdict.ts"
 
-/** The input of `decideNodeState`. */
+/** The input of `decideDeadNode`. */
 export interface DeadNodeEvidence {
   readonly node: string
   /** Current reports, by the node of the reporting speaker. */
@@ -62,7 +62,7 @@ const settledMs = 10_000
  * Decides whether a node is dead. A false positive removes healthy Pods, whereas Kubernetes detects a dead node anyway
  * after about 40 s. So any contradicting evidence wins.
  */
-export function decideNodeState(evidence: DeadNodeEvidence): DeadNodeVerdict {
+export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
   const notDead = (...reasons: readonly DeadNodeReason[]): DeadNodeVerdict => ({ decision: "not-dead", reasons })
   const known = nodes.get(node)

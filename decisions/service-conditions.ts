@@ -3,7 +3,7 @@ import type { FindingReason, ServiceFinding } from "../config/cluster-api.ts"
 import type { ServiceCondition } from "../config/facts.ts"
 
 /** A Service condition that is derived from the speakers' findings. */
-export interface ConditionKind {
+export interface ServiceConditionDefinition {
   /** The `type` of the entry in `status.conditions`. */
   readonly type: string
   readonly reasons: readonly FindingReason[]
@@ -19,7 +19,7 @@ export interface ConditionKind {
 }
 
 /** The condition that two nodes announce the same address of a Service. */
-export const splitBrainCondition: ConditionKind = {
+export const splitBrainCondition: ServiceConditionDefinition = {
   type: `${apiGroup}/SplitBrain`,
   reasons: ["GossipSplit", "BothAnnounce"],
   status: "True",
@@ -31,7 +31,7 @@ export const splitBrainCondition: ConditionKind = {
 }
 
 /** The condition that other nodes or routers can reach the addresses of a Service. */
-export const reachableCondition: ConditionKind = {
+export const reachableCondition: ServiceConditionDefinition = {
   type: `${apiGroup}/Reachable`,
   reasons: ["NoReply", "NoSession"],
   better: ["RequestsLost", "RepliesLost", "NotAnswering"],
@@ -45,7 +45,7 @@ export const reachableCondition: ConditionKind = {
 }
 
 /** One speaker's finding about a Service. */
-export interface ConditionClaim extends Pick<ServiceFinding, "reason" | "message" | "nodes"> {
+export interface SpeakerFinding extends Pick<ServiceFinding, "reason" | "message" | "nodes"> {
   /**
    * True if the finding was reported after this controller started. An older finding may come from a node that is gone,
    * so it can keep a condition but not raise one.
@@ -55,9 +55,9 @@ export interface ConditionClaim extends Pick<ServiceFinding, "reason" | "message
 
 /** Returns the condition to write, given the `present` one and `all` findings. Returns undefined if nothing changes. */
 export function decideCondition(
-  { status, over, reasons, better = [] }: ConditionKind,
+  { status, over, reasons, better = [] }: ServiceConditionDefinition,
   present: ServiceCondition | undefined,
-  all: readonly ConditionClaim[],
+  all: readonly SpeakerFinding[],
 ): ServiceCondition | undefined {
   const isCurrent = present?.status === status
   const byReason = Map.groupBy(all, ({ reason }) => reason)

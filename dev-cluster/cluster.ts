@@ -5,10 +5,10 @@ import { readNodeMacs } from "../lab/network.ts"
 import { type ProcessTable, type Program, createProcessTable } from "../lab/processes.ts"
 import { defineRouterProgram } from "../lab/router.ts"
 import { type RunResult, runProgram } from "../lab/run.ts"
-import { unlessStopped, until } from "../lab/wait.ts"
+import { awaitUnlessAborted, pollUntil } from "../lab/wait.ts"
 import { getProgramPath, areProgramsBuilt } from "./programs/build.ts"
 import { type AdminClient, createAdminClient, succeeds } from "./administrator.ts"
-import { proxyBinding, startControlPlane } from "./control-plane.ts"
+import { kubeProxyRoleBinding, startControlPlane } from "./control-plane.ts"
 import { startNamespaceProxy } from "./proxy.ts"
 import { writeImages } from "./images.ts"
 import { type ClusterLayout, createClusterLayout, type NodeHost } from "./layout.ts"
@@ -55,7 +55,7 @@ export interface DevClusterOptions {
  */
 export async function startCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
-  const unless = <T>(work: Promise<T>): Promise<T> => unlessStopped(options.stopped, work)
+  const unless = <T>(work: Promise<T>): Promise<T> => awaitUnlessAborted(options.stopped, work)
   if (!areProgramsBuilt()) onProgress("building Kubernetes; this takes about ten minutes, once on this machine …")
   const programs = path.dirname(await unless(getProgramPath("kubelet")))
   const layout = createClusterLayout(name, nodes)
@@ -96,14 +96,14 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
 
     const kubeconfig = getKubeconfigPath(layout)
     const admin = createAdminClient(kubeconfig)
-    await unless(until("the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"])), 500))
+    await unless(pollUntil("the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"])), 500))
     onProgress("the API server answers")
     controlPlane.startControllers()
-    await admin.apply([proxyBinding])
+    await admin.apply([kubeProxyRoleBinding])
     for (const host of layout.nodes) controlPlane.writeNodeKubeconfigs(host)
 
     const nodeReady = (host: string): Promise<unknown> =>
-      until(
+      pollUntil(
         `${host} to be Ready`,
         180_000,
         () => succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
@@ -145,7 +145,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
         hosts.forEach(boot)
         // A silent node stays Ready for 40 s. The request fails while etcd has no quorum.
         const hasRenewed = async () => Date.parse(await leaseRenewTime(host).catch(() => "")) > bootedMs
-        await until(`${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
+        await pollUntil(`${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
         await nodeReady(host)
       },
       stop,

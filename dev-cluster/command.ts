@@ -2,16 +2,16 @@ import path from "node:path"
 import { Command } from "commander"
 import { UserError } from "../common/user-error.ts"
 import { waitForArpReply } from "../lab/actions.ts"
-import { runUnattended } from "../lab/command.ts"
+import { runUnattendedScenario } from "../lab/command.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
 import { systemNamespace } from "../lab/objects.ts"
-import { unlessStopped } from "../lab/wait.ts"
+import { awaitUnlessAborted } from "../lab/wait.ts"
 import { parseKeys } from "../ui/terminal/terminal.ts"
 import { getProgramPath } from "./programs/build.ts"
 import { type DevCluster, startCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
 import { findMissingRequirements } from "./requirements.ts"
-import { stackedPackages } from "./stacked.ts"
+import { stackedControlPlanePackages } from "./stacked.ts"
 import { addClusterService, buildDemoDeployment, configureCluster, installTroupe, speakerDaemonSet } from "./troupe.ts"
 
 interface Options {
@@ -32,7 +32,7 @@ async function clusterCommand({ name, nodes, stacked = false, script, troupe }: 
     throw new UserError(`Unknown script "${script}". Available: demo.`)
   }
   if (script !== undefined && !troupe) throw new UserError("--script cannot be used with --no-troupe")
-  const missing = await findMissingRequirements(stacked ? stackedPackages : {})
+  const missing = await findMissingRequirements(stacked ? stackedControlPlanePackages : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
   const stopped = new AbortController()
@@ -54,7 +54,7 @@ async function clusterCommand({ name, nodes, stacked = false, script, troupe }: 
         await provision(cluster, report)
         await runClusterDemo(cluster, console.log)
       }
-      return await runUnattended(scenario, console.log, cluster.layout.directory, stopped.signal)
+      return await runUnattendedScenario(scenario, console.log, cluster.layout.directory, stopped.signal)
     } finally {
       report("taking the cluster down …")
       await cluster.stop()
@@ -84,7 +84,7 @@ async function runInteractively(
 ): Promise<number> {
   const boots = { b: () => boot(cluster) }
   if (troupe) {
-    const web = await unlessStopped(
+    const web = await awaitUnlessAborted(
       stopped.signal,
       provision(cluster, report).then(() => addClusterService(cluster, "web")),
     )

@@ -117,7 +117,7 @@ export async function startControlPlane(
 }
 
 /** Lets kube-proxies read Services and their endpoints. */
-export const proxyBinding = {
+export const kubeProxyRoleBinding = {
   apiVersion: "rbac.authorization.k8s.io/v1",
   kind: "ClusterRoleBinding",
   metadata: { name: "kube-proxy" },

@@ -2,7 +2,7 @@ import { UserError } from "../common/user-error.ts"
 import * as actions from "../lab/actions.ts"
 import { type StepRunner, createStepRunner } from "../lab/demo.ts"
 import { curl } from "../lab/client.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
 import { type PollingClient, startPollingClient } from "./polling-client.ts"
 import { addClusterService, restartSpeakers } from "./troupe.ts"
@@ -44,7 +44,7 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
 export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<string> {
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const responders = new Set<string>()
-  return until(`answers from ${nodes.join(", ")} by ${ip}`, 60_000, async () => {
+  return pollUntil(`answers from ${nodes.join(", ")} by ${ip}`, 60_000, async () => {
     const { ok, text } = await curl(cluster.layout, ip, 1)
     if (ok) responders.add(text)
     return nodes.every((name) => responders.has(name)) && nodes.join(", ")

@@ -8,7 +8,7 @@ import type { ClusterLayout } from "./layout.ts"
 export const apiPort = 6443
 
 /** The additional programs that a stacked control plane needs, with their Debian packages. */
-export const stackedPackages = { conntrack: "conntrack", openssl: "openssl" }
+export const stackedControlPlanePackages = { conntrack: "conntrack", openssl: "openssl" }
 
 /**
  * Runs a shell script in a host's network namespace, and returns its output.

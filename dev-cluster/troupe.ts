@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url"
 import { getImageName } from "../deploy/image/image.ts"
 import { buildLabConfiguration, buildService, systemNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
-import { until } from "../lab/wait.ts"
+import { pollUntil } from "../lab/wait.ts"
 import type { LabObject } from "../lab/kube.ts"
 import type { AdminClient } from "./administrator.ts"
 import type { DevCluster } from "./cluster.ts"
@@ -93,7 +93,7 @@ export async function addClusterService(
   pool?: string,
 ): Promise<{ ipv4: string; ipv6: string }> {
   await cluster.apply([buildService(name, pool, true)])
-  return until(`two addresses for Service ${name}`, 30_000, async () => {
+  return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {
     const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabObject
     const [ipv4, ipv6] = getServiceIps(found)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }

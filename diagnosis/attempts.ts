@@ -3,7 +3,7 @@ import type { Diagnosis } from "./diagnosis.ts"
 const maxAttempts = 3
 
 /** Returns true if no further attempt is needed: the last one passed, or the last two failed in the same way. */
-export function isSettled(attempts: readonly Diagnosis[]): boolean {
+export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
   const [last, previous] = [attempts.at(-1), attempts.at(-2)]
   if (last?.state === "works" || last?.state === "unmanaged" || attempts.length >= maxAttempts) return true
   const outcomeOf = (attempt: Diagnosis | undefined) =>

@@ -25,7 +25,7 @@ export function getObservation<Name extends ProbeName>(
 }
 
 /** Returns true if the node reported that the probe does not apply to this Service. */
-export function isInapplicable(input: DiagnosisInput, node: string, probeName: ProbeName): boolean {
+export function isProbeInapplicable(input: DiagnosisInput, node: string, probeName: ProbeName): boolean {
   const answer = getProbeResult(input, node, probeName)
   return !("observation" in answer) && answer.error.reason === "not-applicable"
 }

@@ -13,7 +13,7 @@ import { formatSummaryLine } from "./summary-line.ts"
 import { checkFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { planProbes, type ProbePlan } from "./plan.ts"
-import { isInapplicable, getObservation, unknownCheck } from "./checks.ts"
+import { isProbeInapplicable, getObservation, unknownCheck } from "./checks.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
@@ -23,7 +23,14 @@ import { checkReturnPath } from "./steps/return-path.ts"
 import { checkRoutes } from "./steps/routes.ts"
 import { summarizeChecks, type CheckSummary } from "./summary.ts"
 import { collectWarnings } from "./warnings.ts"
-import { listServiceAddresses, formatList, pluralize, formatPorts, deduplicate, conjugate } from "./text.ts"
+import {
+  listServiceAddresses,
+  formatList,
+  pluralize,
+  formatPorts,
+  deduplicate,
+  selectSingularOrPlural,
+} from "./text.ts"
 
 type StepCheck = ServiceCheck & { readonly step: StepName }
 
@@ -100,7 +107,7 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
 const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolean =>
   input.network.kind === "skipped" ||
   [...probeNames].every(([node, names]) =>
-    names.every((name) => getObservation(input, node, name) !== undefined || isInapplicable(input, node, name)),
+    names.every((name) => getObservation(input, node, name) !== undefined || isProbeInapplicable(input, node, name)),
   )
 
 /**
@@ -148,14 +155,16 @@ function summaryLine(
 ): string {
   const { key, ports } = input.service
   if (summary.state !== "works") return `${key} was not fully tested: ${formatList(summary.unknown, 2)}`
-  const announces = `${formatList(announcers)} ${conjugate(announcers, "announces", "announce")} ${formatList(listServiceAddresses(input))}`
+  const announces = `${formatList(announcers)} ${selectSingularOrPlural(announcers, "announces", "announce")} ${formatList(listServiceAddresses(input))}`
   const open = ports.filter(({ protocol, port }) =>
     checks.some(
       (one) => one.step === "ingress" && one.result === "passed" && one.protocol === protocol && one.port === port,
     ),
   )
   const accepts =
-    open.length === 0 ? "" : `, and ${formatPorts(open)} ${conjugate(open, "accepts", "accept")} connections`
+    open.length === 0
+      ? ""
+      : `, and ${formatPorts(open)} ${selectSingularOrPlural(open, "accepts", "accept")} connections`
   const verdict = open.length === 0 ? "passed all possible checks" : "works"
   const warned = warnings === 0 ? "" : ` now, with ${pluralize(warnings, "warning")}`
   return `${key} ${verdict}${warned}: ${announces}${accepts}. Cannot be tested from here: ${summary.untestable.join("; ")}.`

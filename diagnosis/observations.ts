@@ -304,11 +304,11 @@ export interface ObservedSession {
   /** The route to the peer, if there is one. */
   readonly path?: { readonly interface: string; readonly gateway?: string }
   /** The results of test connections to the peer. They are present only while the session is down. */
-  readonly attempts?: SessionAttempts
+  readonly attempts?: BgpConnectionAttempts
 }
 
 /** Half-open test connections to a BGP peer, without TCP MD5 or TCP-AO. Its BGP process does not see them. */
-export interface SessionAttempts {
+export interface BgpConnectionAttempts {
   /** The attempt from the node's address to the peer's BGP port. */
   readonly unsigned: ProbeResult<ConnectionAttempt>
   /** The attempt to the BGP port from an address that the peer does not know: a second one, or the link-local one. */

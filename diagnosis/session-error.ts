@@ -1,7 +1,7 @@
 import { ceaseSubcode, errorCode, notificationNames, openSubcode } from "../protocols/bgp/iana.ts"
 import type { DiagnosisCause } from "./diagnosis.ts"
 import type { FailureSummary } from "./summary-line.ts"
-import { describeSilentAddresses } from "./text.ts"
+import { describeUnreachableAddresses } from "./text.ts"
 
 /** The cause of a failed BGP session. `reasons` is a clause such as "because the hold timer expired", or empty if unknown. */
 export interface SessionCause<Known extends DiagnosisCause = DiagnosisCause> {
@@ -32,7 +32,7 @@ interface FailedSession {
 
 /** Builds the summary line for a Service without a BGP session. The cause is derived from the session's last error. */
 export const summarizeMissingSession = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
-  effect: describeSilentAddresses(addresses),
+  effect: describeUnreachableAddresses(addresses),
   reasons: describeMissingSession(session, classifyNotification(session) ?? classifyLastAttempt(session)),
 })
 

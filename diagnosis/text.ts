@@ -30,7 +30,7 @@ export const pluralize = (count: number, one: string, many = `${one}s`): string 
   `${count} ${count === 1 ? one : many}`
 
 /** Selects the singular or plural form for a list. */
-export const conjugate = (names: readonly unknown[], one: string, many: string): string =>
+export const selectSingularOrPlural = (names: readonly unknown[], one: string, many: string): string =>
   names.length === 1 ? one : many
 
 /** Formats ports as `TCP ports 80 and 443 and UDP port 53`. */
@@ -38,7 +38,7 @@ export const formatPorts = (ports: DiagnosisInput["service"]["ports"]): string =
   [...Map.groupBy(ports, ({ protocol }) => protocol)]
     .map(
       ([protocol, all]) =>
-        `${protocol} ${conjugate(all, "port", "ports")} ${formatList(all.map(({ port }) => String(port)))}`,
+        `${protocol} ${selectSingularOrPlural(all, "port", "ports")} ${formatList(all.map(({ port }) => String(port)))}`,
     )
     .join(" and ")
 
@@ -49,7 +49,7 @@ export const toSentence = (text: string): string =>
     .replace(/(?<![.?])$/, ".")
 
 /** Describes the effect of unreachable addresses. */
-export const describeSilentAddresses = (addresses: readonly string[]): string =>
+export const describeUnreachableAddresses = (addresses: readonly string[]): string =>
   `does not answer at ${formatList(addresses)}`
 
 /** Returns the sysctl key of an interface setting. A dot in the interface name becomes a slash. */

@@ -2,7 +2,7 @@ import { findAnnotationWarnings } from "./annotations.ts"
 import { listDisruptionWarnings } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { explainNoBgp } from "./steps/unannounced/bgp.ts"
-import { listServiceAddresses, formatList, pluralize, conjugate } from "./text.ts"
+import { listServiceAddresses, formatList, pluralize, selectSingularOrPlural } from "./text.ts"
 
 /** Lists the problems that do not break the Service at this moment. */
 export const collectWarnings = (input: DiagnosisInput): readonly string[] => [
@@ -26,16 +26,18 @@ function clusterWarnings({
   const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
   if (first !== undefined)
     warnings.push(`the configuration is invalid (${first}${more}). The last valid configuration stays active`)
-  if (gossipCuts.length > 0) warnings.push(describeGossipCuts(gossipCuts))
+  if (gossipCuts.length > 0) warnings.push(describeGossipPartitions(gossipCuts))
   const silent = [...silentSpeakers.keys()]
   if (silent.length > 0 && silent.length < speakers.length)
-    warnings.push(`the ${conjugate(silent, "speaker", "speakers")} on ${formatList(silent)} did not respond`)
+    warnings.push(
+      `the ${selectSingularOrPlural(silent, "speaker", "speakers")} on ${formatList(silent)} did not respond`,
+    )
   if (controller === "does-not-run") warnings.push("no controller is running, so addresses are not assigned or changed")
   return warnings
 }
 
 /** Formats the warning about pairs of running speakers that cannot reach each other by gossip. */
-export const describeGossipCuts = (cuts: DiagnosisInput["gossipCuts"]): string =>
+export const describeGossipPartitions = (cuts: DiagnosisInput["gossipCuts"]): string =>
   `gossip is cut between running speakers (${formatList(cuts.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
 
 function sessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {

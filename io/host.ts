@@ -4,7 +4,7 @@ import { listNeighbours, type KernelNeighbour } from "./neighbours.ts"
 import { queryNetlink, dumpNetlink, enableStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
 import { encodeInputRouteLookup, decodeUnicastRoute, encodeRouteDump, type UnicastRoute } from "./netlink-routes.ts"
 import { type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
-import { type RouteLookupResult, createRoutingPort } from "./routing.ts"
+import { type RouteLookupResult, createKernelRoutingApi } from "./routing.ts"
 import { readTcpCounters } from "./tcp-counters.ts"
 
 /** The effective IPv4 sysctls of an interface, including `conf.all`. */
@@ -16,7 +16,7 @@ export interface InterfaceSysctls {
 }
 
 /** Reads the host's network configuration. `Environment.host` has the same shape, and documents the methods. */
-export interface HostPort {
+export interface HostNetworkReader {
   settings(interfaceName: string): SyscallResult<InterfaceSysctls>
   neighbours(limit: number): SyscallResult<readonly KernelNeighbour[]>
   listRoutes(limit: number): SyscallResult<readonly UnicastRoute[]>
@@ -26,7 +26,7 @@ export interface HostPort {
 }
 
 /** Reads the host's network configuration. Needs no capability. */
-export const hostPort: HostPort = {
+export const hostNetworkReader: HostNetworkReader = {
   settings(interfaceName) {
     try {
       const larger = (name: string) => Math.max(setting("all", name), setting(interfaceName, name))
@@ -59,7 +59,7 @@ export const hostPort: HostPort = {
       )
     }),
   accepts,
-  reach: (address, vrf) => createRoutingPort(anyProtocol).reach(address, vrf),
+  reach: (address, vrf) => createKernelRoutingApi(anyProtocol).reach(address, vrf),
   tcpCounters: readTcpCounters,
 }
 

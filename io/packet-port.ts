@@ -6,7 +6,7 @@ import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSo
 import type { Cancel, PollLoop } from "./poll-loop.ts"
 
 /** Opens packet sockets. `Environment.packets` has the same shape, and documents the methods. */
-export interface PacketPort {
+export interface PacketSocketApi {
   interfaces(source?: "cached"): SyscallResult<readonly NetworkInterface[]>
   watchInterfaces(changed: () => void): SyscallResult<Cancel>
   open(at: PacketFilter, on: PacketHandlers): SyscallResult<PacketSocket>
@@ -14,7 +14,7 @@ export interface PacketPort {
 }
 
 /** Creates the packet port for the thread that runs `loop`. */
-export function createPacketPort(loop: PollLoop): PacketPort {
+export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
   const watchers = new Set<() => void>()
   const sockets = new Set<PacketSocket>()
   const cache = new InterfaceCache(loop.descriptors)

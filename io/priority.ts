@@ -1,5 +1,5 @@
 import v8 from "node:v8"
-import { realTimeLimit, schedulingPolicy } from "./linux.ts"
+import { rlimitRttime, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { Cancel, PollLoop } from "./poll-loop.ts"
 import { setLimit, setScheduler } from "./system-calls.ts"
@@ -65,7 +65,7 @@ export class ThreadPriority {
   #setPolicy(realTime: boolean): SyscallResult<void> {
     if (realTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
-      const limited = setLimit(realTimeLimit, new Uint8Array(seconds.buffer))
+      const limited = setLimit(rlimitRttime, new Uint8Array(seconds.buffer))
       if (limited < 0) return toSyscallFailure("limiting real-time priority", limited)
     }
     const [policy, priority] = realTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]

@@ -38,7 +38,7 @@ export interface RouteLookupResult {
   readonly gateway?: string
 }
 
-export interface RoutingPort {
+export interface KernelRoutingApi {
   /** Lists the routes and rules of both families that carry Troupe's routing protocol number. */
   listOwned(): SyscallResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
   /** Applies the changes in order and returns one result for each. The changes are idempotent. */
@@ -48,7 +48,7 @@ export interface RoutingPort {
 }
 
 /** Creates synchronous access to the kernel's routes and rules. `protocol` tags the entries that it manages. */
-export const createRoutingPort = (protocol: number): RoutingPort => ({
+export const createKernelRoutingApi = (protocol: number): KernelRoutingApi => ({
   listOwned: () => listOwned(protocol),
   apply: (changes) => apply(changes, protocol),
   reach,
@@ -57,7 +57,7 @@ export const createRoutingPort = (protocol: number): RoutingPort => ({
 /** The maximum number of changes in a batch. All errors of a batch must fit into the socket's receive buffer. */
 const batchSize = 128
 
-function listOwned(protocol: number): ReturnType<RoutingPort["listOwned"]> {
+function listOwned(protocol: number): ReturnType<KernelRoutingApi["listOwned"]> {
   return withNetlinkSocket((fd) => {
     enableStrictChecking(fd)
     const routes: KernelRoute[] = []

@@ -34,12 +34,14 @@ export interface DatagramHandlers {
   error(error: SystemError): void
 }
 /** Opens UDP sockets. `Environment.datagrams` has the same shape, and documents the methods. */
-export interface DatagramPort {
+export interface DatagramSocketApi {
   open(at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket>
 }
 
 /** Creates the datagram port for the thread that runs `loop`. */
-export const createDatagramPort = (loop: PollLoop): DatagramPort => ({ open: (at, on) => openUdpSocket(loop, at, on) })
+export const createDatagramSocketApi = (loop: PollLoop): DatagramSocketApi => ({
+  open: (at, on) => openUdpSocket(loop, at, on),
+})
 
 /** The length at which received datagrams are truncated. */
 const maxDatagramBytes = 2048
@@ -68,7 +70,7 @@ export class UdpSocket {
   #target: { readonly to: UdpEndpoint; readonly address: Uint8Array } | undefined
   #open = true
 
-  /** Do not call this directly. Use `createDatagramPort`. */
+  /** Do not call this directly. Use `createDatagramSocketApi`. */
   constructor(fd: number, version: Version, loop: PollLoop, on: DatagramHandlers) {
     this.#fd = fd
     this.#version = version

@@ -6,7 +6,7 @@ import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildLabConfiguration, buildService } from "./objects.ts"
 import { getServiceIps } from "./observe.ts"
 import { readKernelNextHops, readRouterRoutes } from "./router.ts"
-import { until } from "./wait.ts"
+import { pollUntil } from "./wait.ts"
 
 /** Actions on a lab, for the demo, the keys and the tests. Each wait throws a UserError on timeout. */
 
@@ -23,7 +23,7 @@ export async function applyConfiguration(lab: Lab): Promise<void> {
 /** Waits until every running speaker has all others in its member list. Before that, they may elect different leaders. */
 export function waitForSpeakersToAgree(lab: Lab): Promise<string> {
   const names = lab.layout.nodes.map(({ name }) => name).filter((name) => lab.processes.isRunning(name))
-  return until("gossip to converge", 30_000, async () => {
+  return pollUntil("gossip to converge", 30_000, async () => {
     for (const name of names) {
       const status = await fetchSpeakerStatus(getDebugSocketPath(lab.layout, name)).catch(() => undefined)
       if (!status || typeof status.gossip === "string" || !status.gossip.settled) return undefined
@@ -39,13 +39,13 @@ const hasMember = ({ gossip }: SpeakerStatus, name: string): boolean =>
 /** Creates a Service and waits for its address. */
 export async function addService(lab: Lab, name: string, pool?: string): Promise<string> {
   await lab.kube.apply(buildService(name, pool))
-  return until(`an address for Service ${name}`, 30_000, () => waitForAddress(lab, name))
+  return pollUntil(`an address for Service ${name}`, 30_000, () => waitForAddress(lab, name))
 }
 
 /** Creates a dual-stack Service and waits for both addresses. */
 export async function addDualStackService(lab: Lab, name: string, pool?: string): Promise<DualStackAddresses> {
   await lab.kube.apply(buildService(name, pool, true))
-  return until(`two addresses for Service ${name}`, 30_000, async () => {
+  return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {
     const [ipv4, ipv6] = await addressesOf(lab, name)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
   })
@@ -68,7 +68,7 @@ async function addressesOf(lab: Lab, name: string): Promise<readonly string[]> {
 
 /** Waits until the client's request succeeds, and returns the response. */
 export function waitForHttpResponse(lab: LabSegment, ip: string, limitMs = 30_000): Promise<string> {
-  return until(`an answer from ${ip}`, limitMs, async () => {
+  return pollUntil(`an answer from ${ip}`, limitMs, async () => {
     const fetched = await clientOf(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
   })
@@ -81,7 +81,7 @@ export function waitForArpReply(
   options: { readonly not?: string; readonly limitMs?: number } = {},
 ): Promise<string> {
   const expected = options.not === undefined ? "a node" : `a node other than ${options.not}`
-  return until(
+  return pollUntil(
     `${expected} to answer ${ip.includes(":") ? "NDP" : "ARP"} for ${ip}`,
     options.limitMs ?? 30_000,
     async () => {
@@ -97,7 +97,7 @@ export function waitForArpReply(
 
 /** Waits until `node` answers for the address. */
 export function waitForNodeToAnswer(lab: LabSegment, ip: string, node: string): Promise<string> {
-  return until(`${node} to answer for ${ip}`, 15_000, async () =>
+  return pollUntil(`${node} to answer for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
 }
@@ -110,7 +110,7 @@ export function waitForRoute(
   limitMs = 30_000,
 ): Promise<string> {
   const wanted = hopsOf(lab, prefix, nodes)
-  return until(`the router to have ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
+  return pollUntil(`the router to have ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
     const route = (await readRouterRoutes(lab.layout)).find((one) => one.prefix === prefix)
     return route?.nextHops.join(" ") === wanted ? nodes.join(", ") : undefined
   })
@@ -119,7 +119,7 @@ export function waitForRoute(
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
 export function waitForEcmpRoute(lab: LabSegment, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = hopsOf(lab, prefix, nodes)
-  return until(`the router's kernel to spread ${prefix} over ${nodes.join(", ")}`, 30_000, async () =>
+  return pollUntil(`the router's kernel to spread ${prefix} over ${nodes.join(", ")}`, 30_000, async () =>
     (await readKernelNextHops(lab.layout, prefix)).join(" ") === wanted ? nodes.join(", ") : undefined,
   )
 }

@@ -11,7 +11,7 @@ import { isLabName } from "../admin/connect/local-labs.ts"
 import { createLabLayout } from "./layout.ts"
 import { systemNamespace } from "./objects.ts"
 import { runProgram } from "./run.ts"
-import { unlessStopped } from "./wait.ts"
+import { awaitUnlessAborted } from "./wait.ts"
 
 type Reporter = (line: string) => void
 
@@ -59,7 +59,7 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   try {
     for (const notice of notices) report(notice)
     if (options.script === "demo")
-      return await runUnattended(() => runLabDemo(lab, report), report, lab.layout.directory, stopped.signal)
+      return await runUnattendedScenario(() => runLabDemo(lab, report), report, lab.layout.directory, stopped.signal)
     return await withPage(lab, (page) => {
       report(page)
       const listen = (listener: Reporter) => {
@@ -110,7 +110,7 @@ async function withPage<T>(lab: Lab, use: (page: string) => Promise<T>): Promise
 }
 
 /** Runs a scenario and returns the exit code. On failure, prints the end of each log in `directory`. */
-export async function runUnattended(
+export async function runUnattendedScenario(
   scenario: () => Promise<void>,
   report: (line: string) => void,
   directory: string,
@@ -118,7 +118,7 @@ export async function runUnattended(
 ): Promise<number> {
   const startMs = performance.now()
   try {
-    await unlessStopped(stopped, scenario())
+    await awaitUnlessAborted(stopped, scenario())
     report(`all steps passed (${((performance.now() - startMs) / 1000).toFixed(1)} s)`)
     return 0
   } catch (error) {

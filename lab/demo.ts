@@ -5,7 +5,7 @@ import type { Lab } from "./lab.ts"
 import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildService } from "./objects.ts"
 import { watchRouterLog } from "./router-log.ts"
-import { until } from "./wait.ts"
+import { pollUntil } from "./wait.ts"
 
 /** Runs one step of a scenario, prints its result, and returns it. */
 export type StepRunner = (description: string, run: () => Promise<string>) => Promise<string>
@@ -100,7 +100,7 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
 
   const events = watchRouterLog(lab.layout, prefixes)
   const kept = (restarts: number): Promise<string> =>
-    until("the router to see the session restart gracefully", 30_000, async () => {
+    pollUntil("the router to see the session restart gracefully", 30_000, async () => {
       const observed = events()
       if (observed.changes.length > 0) throw new UserError(`the router's log: ${observed.changes.join("; ")}`)
       return (
@@ -129,7 +129,7 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
         await step(`the router has ${prefix} by all nodes`, () => actions.waitForRoute(lab, prefix, names))
       await step("Service shop is deleted; BIRD's log", async () => {
         await lab.kube.remove(buildService("shop"))
-        return until("the router to drop the routes", 30_000, async () => {
+        return pollUntil("the router to drop the routes", 30_000, async () => {
           const removed = events().changes.filter((change) => change.includes("> removed "))
           return removed.length === names.length * prefixes.length && `${removed.length} routes removed`
         })

@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import type { FaultInjector } from "../ui/web/content.ts"
-import type { Experiment } from "../ui/model/view-model.ts"
+import type { InjectableFault } from "../ui/model/view-model.ts"
 import { waitForArpReply } from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { systemNamespace } from "./objects.ts"
@@ -14,7 +14,7 @@ export function createFaultInjector(lab: Lab): FaultInjector {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout
 
-  async function change({ target, node, broken }: Experiment): Promise<void> {
+  async function change({ target, node, broken }: InjectableFault): Promise<void> {
     const host = nodes.find(({ name }) => name === node)
     if (host === undefined) throw new UserError(`there is no node ${node} in this lab`)
     if (target === "speaker") {
@@ -66,7 +66,7 @@ export function createFaultInjector(lab: Lab): FaultInjector {
   }
 }
 
-const descriptions: Readonly<Record<Experiment["target"], (node: string, broken: boolean) => string>> = {
+const descriptions: Readonly<Record<InjectableFault["target"], (node: string, broken: boolean) => string>> = {
   speaker: (node, broken) => `the speaker on ${node} ${broken ? "was killed" : "starts again"}`,
   link: (node, broken) => `the link of ${node} ${broken ? "was cut" : "is up again"}`,
   gossip: (node, broken) => `gossip with ${node} ${broken ? "was cut" : "works again"}`,

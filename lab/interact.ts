@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises"
 import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { ActorTreeNode } from "../supervision/introspection.ts"
-import { type KeyAction, type LabExtension, runTop } from "../ui/terminal/run.ts"
+import { type KeyAction, type LabScreenExtension, runTop } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
@@ -12,7 +12,7 @@ import { listLabHints } from "./view.ts"
 /** Shows `troupe top` with the lab's keys, or prints changes if there is no terminal. Returns the exit code. */
 export async function runInteractiveLab(
   lab: Lab,
-  screen: Pick<LabExtension, "banner" | "listen">,
+  screen: Pick<LabScreenExtension, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
   await actions.applyConfiguration(lab)

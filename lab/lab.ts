@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { startEmbeddedApi } from "../api-server/index.ts"
-import { conversions } from "../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
 import { lockLab, unlockLab } from "./lock.ts"
 import { withFrrMode, defineFrrPrograms } from "./frr.ts"
@@ -22,7 +22,7 @@ export interface Lab {
   readonly processes: ProcessTable
   /** True if BIRD is running. */
   readonly hasRouter: boolean
-  readonly bgp: LabBgp
+  readonly bgp: LabBgpBackend
   /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
   /** Starts the speaker of that node again after `processes.kill`. */
@@ -37,11 +37,11 @@ export interface LabEvents {
 }
 
 /** The BGP implementation: the speaker's own, or an FRR on each node. */
-export type LabBgp = "native" | "frr"
+export type LabBgpBackend = "native" | "frr"
 
 interface StartOptions {
   readonly speakerFlags?: readonly string[]
-  readonly bgp?: LabBgp
+  readonly bgp?: LabBgpBackend
   readonly isSimulated?: boolean
 }
 
@@ -71,7 +71,7 @@ export async function startLab(
     const api = await startEmbeddedApi({
       listen: [{ host: "127.0.0.1", port: 0 }, { socket: getApiSocketPath(layout) }],
       definitions: customResourceDefinitions,
-      conversions,
+      conversions: convertersByCrdName,
       serviceCidrs: ["10.96.0.0/16", "fd00:10:96::/112"],
     })
     undo.push(() => api.close())

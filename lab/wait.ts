@@ -5,7 +5,7 @@ import { setTimeout } from "node:timers/promises"
  * Polls until the result is neither undefined nor false.
  * @throws {UserError} after `limitMs`.
  */
-export async function until<T>(
+export async function pollUntil<T>(
   description: string,
   limitMs: number,
   poll: () => Promise<T | undefined | false>,
@@ -25,7 +25,7 @@ export async function until<T>(
  * Returns the result of `work`.
  * @throws {UserError} as soon as `stopped` aborts. The work itself is not canceled.
  */
-export async function unlessStopped<T>(stopped: AbortSignal | undefined, work: Promise<T>): Promise<T> {
+export async function awaitUnlessAborted<T>(stopped: AbortSignal | undefined, work: Promise<T>): Promise<T> {
   if (stopped === undefined) return work
   const settled = new AbortController()
   const interrupted = new Promise<never>((_, reject) => {

@@ -5,7 +5,7 @@ import type { Context } from "./actor.ts"
 import type { ActorRef } from "./reference.ts"
 
 /*
- * Desired state by key. The owner keeps a `DesiredState` and sends its updates; each recipient applies them to a `Replica`.
+ * Desired state by key. The owner keeps a `DesiredState` and sends its updates; each recipient applies them to a `DesiredStateReplica`.
  * An update carries only the keys that changed. The full state is sent first, after a restart, and after a gap.
  *
  *   owner ── full v1 ── v1→v2 ── (v2→v3 is lost) ── v3→v4 ──►  replica
@@ -16,7 +16,7 @@ import type { ActorRef } from "./reference.ts"
 /** One update of a desired state. It is plain data, so it can cross threads. */
 export interface StateUpdate<Header, Key, Value> {
   /** The incarnation of the actor that owns the state. Versions of different incarnations are unrelated. */
-  readonly owner: ActorRef<Resync>
+  readonly owner: ActorRef<ResyncRequest>
   /** The name of the desired state, which distinguishes it from others of the same owner. */
   readonly topic: string
   /** The version that this update applies to. Absent if the update is the full state. */
@@ -29,19 +29,19 @@ export interface StateUpdate<Header, Key, Value> {
 }
 
 /** Requests the full state of a topic from its owner. */
-export interface Resync {
+export interface ResyncRequest {
   readonly kind: "resync"
   readonly topic: string
 }
 
 /** A copy of a desired state, which a supervisor keeps for the next incarnation of the owner. */
-export interface SavedState<Header, Key, Value> {
+export interface SavedDesiredState<Header, Key, Value> {
   readonly header: Header
   readonly entries: ReadonlyMap<Key, Value>
 }
 
 /** How often an owner sends `versionCheck()`. A lost update that no other update follows is repaired within this time. */
-export const versionCheckMs = 10_000
+export const versionCheckIntervalMs = 10_000
 
 /** A desired state, as kept by its owner. Headers and values must not be mutated after they are set. */
 export class DesiredState<Header, Key, Value> {
@@ -51,7 +51,7 @@ export class DesiredState<Header, Key, Value> {
   #header: Header | undefined
   #version = 0
 
-  constructor(owner: ActorRef<Resync>, topic: string) {
+  constructor(owner: ActorRef<ResyncRequest>, topic: string) {
     this.#origin = { owner, topic }
   }
 
@@ -107,14 +107,14 @@ export class DesiredState<Header, Key, Value> {
   }
 
   /** Adopts the state of the previous incarnation. Call it before the first `commit`. */
-  restore({ header, entries }: SavedState<Header, Key, Value>): void {
+  restore({ header, entries }: SavedDesiredState<Header, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
   }
 }
 
 /** A recipient's copy of a desired state. */
-export class Replica<Header, Key, Value> {
+export class DesiredStateReplica<Header, Key, Value> {
   readonly #entries = new Map<Key, Value>()
   #header: Header | undefined
   #ownerUid: number | undefined
@@ -163,7 +163,7 @@ export class Replica<Header, Key, Value> {
   }
 
   /** Returns a copy of the state, or undefined before the first full update. */
-  save(): SavedState<Header, Key, Value> | undefined {
+  save(): SavedDesiredState<Header, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }
 }

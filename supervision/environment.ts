@@ -9,12 +9,12 @@ export interface Environment {
   immediate(run: () => void): Cancel
   readonly random: Random
   readonly network: Network
-  readonly packets: PacketPort
-  readonly datagrams: DatagramPort
+  readonly packets: PacketSocketApi
+  readonly datagrams: DatagramSocketApi
   /** Access to the kernel's routes and policy rules. Absent in threads that do not manage them. */
-  readonly routing?: RoutingPort
+  readonly routing?: KernelRoutingApi
   /** Read-only access to the host's network configuration. Absent in threads that do not inspect it. */
-  readonly host?: HostPort
+  readonly host?: HostNetworkReader
   /** Requests or releases real-time priority for this thread. Absent if unsupported. */
   readonly realTime?: (wanted: boolean) => void
   /**
@@ -68,7 +68,7 @@ type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: fals
 
 /** UDP and TCP sockets. */
 export interface Network {
-  openUdp(at: Endpoint, on: UdpHandlers): Promise<Outcome<UdpPort>>
+  openUdp(at: Endpoint, on: UdpHandlers): Promise<Outcome<BoundUdpSocket>>
   listenTcp(at: TcpListenOptions, on: ListenHandlers): Promise<Outcome<TcpListener>>
   /** Starts to connect and returns immediately. `on.opened` reports success. `on.closed` is always called exactly once. */
   connectTcp(to: TcpTarget, on: TcpHandlers): TcpConnection
@@ -95,7 +95,7 @@ export interface UdpHandlers {
   error(error: NetworkError): void
 }
 /** A bound UDP socket. */
-export interface UdpPort {
+export interface BoundUdpSocket {
   readonly local: Endpoint
   /** Sends a datagram. Never throws; failures go to `on.error`. */
   send(bytes: Uint8Array, to: Endpoint): void
@@ -191,7 +191,7 @@ export interface TcpConnection {
 }
 
 /** Lists network interfaces and opens packet sockets on them. */
-export interface PacketPort {
+export interface PacketSocketApi {
   /**
    * Lists the network interfaces. Callers of `watchInterfaces` can pass `cached`: then only links with an event are
    * read again, and the others keep their identity.
@@ -277,7 +277,7 @@ export interface PacketSocket {
 }
 
 /** Opens UDP sockets that report the TTL and interface of each datagram, as BFD requires. */
-export interface DatagramPort {
+export interface DatagramSocketApi {
   open(at: DatagramBinding, on: DatagramHandlers): Outcome<DatagramSocket>
 }
 /** The local address and options of a `DatagramSocket`. */
@@ -302,7 +302,7 @@ export interface DatagramMetadata {
   readonly ttl: number
   readonly interfaceIndex: number
 }
-/** A UDP socket that was opened with `DatagramPort`. */
+/** A UDP socket that was opened with `DatagramSocketApi`. */
 export interface DatagramSocket {
   /** Sends a datagram. `scopeId` is the index of the interface through which a link-local IPv6 address is reached. */
   send(bytes: Uint8Array, to: Endpoint, scopeId?: number): Outcome<void>
@@ -310,7 +310,7 @@ export interface DatagramSocket {
 }
 
 /** Manages kernel routes and policy rules. A protocol number identifies Troupe's entries, also after a crash. */
-export interface RoutingPort {
+export interface KernelRoutingApi {
   /** Lists Troupe's routes and rules of both address families. */
   listOwned(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
   /** Applies the changes in order and returns one result for each. The changes are idempotent. */
@@ -344,7 +344,7 @@ export type RoutingChange =
   | { readonly kind: "remove-rule"; readonly rule: KernelRule }
 
 /** Read-only access to the host's network configuration. */
-export interface HostPort {
+export interface HostNetworkReader {
   /** Returns the effective IPv4 sysctls of an interface, including `conf.all`. */
   settings(interfaceName: string): Outcome<{
     readonly arpIgnore: number
@@ -359,7 +359,7 @@ export interface HostPort {
   /** Returns whether a packet on this interface passes the reverse path filter. `to` must be a local address. */
   accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
-  reach(address: string, vrf?: string): ReturnType<RoutingPort["reach"]>
+  reach(address: string, vrf?: string): ReturnType<KernelRoutingApi["reach"]>
   /** Returns the kernel's `TcpExt` counters by name. */
   tcpCounters(): ReadonlyMap<string, number>
 }

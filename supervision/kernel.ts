@@ -10,7 +10,7 @@ import type { SystemCounters } from "./introspection.ts"
 import { NactAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { RunQueue } from "./run-queue.ts"
-import { defaultLiveness, createThreadSpec } from "./thread-host.ts"
+import { defaultThreadLivenessCheck, createThreadSpec } from "./thread-host.ts"
 import type { Cancel, Environment } from "./environment.ts"
 
 /** A message that could not be delivered. */
@@ -142,7 +142,7 @@ export class ActorRuntime {
           config: entry.config,
           restart: restart ?? "permanent",
           shutdownMs: shutdownMs ?? defaultShutdownMs,
-          liveness: thread.liveness ?? defaultLiveness,
+          liveness: thread.liveness ?? defaultThreadLivenessCheck,
           started,
         }),
       )

@@ -2,13 +2,21 @@ import { randomFillSync } from "node:crypto"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { connectTcp, listenTcp } from "./real-tcp.ts"
 import { openUdp } from "./real-udp.ts"
-import type { Cancel, DatagramPort, Network, NetworkError, PacketPort, Random, Environment } from "./environment.ts"
+import type {
+  Cancel,
+  DatagramSocketApi,
+  Network,
+  NetworkError,
+  PacketSocketApi,
+  Random,
+  Environment,
+} from "./environment.ts"
 
 /** Overrides for parts of the environment, such as the packet sockets and timers of a packet thread. */
-export type EnvironmentParts = Partial<Omit<Environment, "network">> & { readonly network?: Partial<Network> }
+export type EnvironmentOverrides = Partial<Omit<Environment, "network">> & { readonly network?: Partial<Network> }
 
 /** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
-export function createRealEnvironment(parts: EnvironmentParts = {}): Environment {
+export function createRealEnvironment(parts: EnvironmentOverrides = {}): Environment {
   return omitUndefined({
     clock: parts.clock ?? { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     timers: parts.timers ?? { after },
@@ -63,9 +71,9 @@ const unsupported = (description: string): { readonly ok: false; readonly error:
   error: { code: "ENOSYS", message: `this thread has no ${description}` },
 })
 const unavailable = unsupported("packet sockets")
-const noPackets: PacketPort = {
+const noPackets: PacketSocketApi = {
   interfaces: () => unavailable,
   watchInterfaces: () => unavailable,
   open: () => unavailable,
 }
-const noDatagrams: DatagramPort = { open: () => unsupported("datagram sockets") }
+const noDatagrams: DatagramSocketApi = { open: () => unsupported("datagram sockets") }

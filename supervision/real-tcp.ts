@@ -21,13 +21,13 @@ export interface PreparedTcp {
   /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain?: () => string | undefined
 }
-export type PrepareTcp = (
+export type TcpSocketFactory = (
   to: TcpTarget,
 ) => { readonly ok: true; readonly value: PreparedTcp } | { readonly ok: false; readonly error: NetworkError }
 
 /** Creates a `connectTcp` that uses sockets from `prepare`, which can set options that Node lacks. */
-export const connectTcpOver =
-  (prepare: PrepareTcp): Network["connectTcp"] =>
+export const createTcpConnector =
+  (prepare: TcpSocketFactory): Network["connectTcp"] =>
   (to, on) => {
     const validationError = validateEndpoint(to.unnumbered === true ? { address: "::", port: to.port } : to)
     const prepared = validationError === undefined ? prepare(to) : ({ ok: false, error: validationError } as const)
@@ -112,7 +112,7 @@ type PrepareListener = (
 >
 
 /** Creates a `listenTcp` that uses servers from `prepare`, which can set options that Node lacks. */
-export const listenTcpOver =
+export const createTcpListenFunction =
   (prepare: PrepareListener): Network["listenTcp"] =>
   async (at, on) => {
     const validationError = validateEndpoint(at)

@@ -1,6 +1,6 @@
 import dgram from "node:dgram"
 import { isIPv4, isIPv6 } from "node:net"
-import type { Endpoint, Network, NetworkError, UdpPort } from "./environment.ts"
+import type { Endpoint, Network, NetworkError, BoundUdpSocket } from "./environment.ts"
 
 /** Opens a UDP socket. On `::` it also receives IPv4 and reports those peers with their IPv4 address. */
 export const openUdp: Network["openUdp"] = (at, on) =>
@@ -28,7 +28,7 @@ export const openUdp: Network["openUdp"] = (at, on) =>
     const listening = () => {
       open = true
       const local = socket.address()
-      const port: UdpPort = {
+      const port: BoundUdpSocket = {
         local: { address: local.address, port: local.port },
         send(bytes, to) {
           if (closed) return

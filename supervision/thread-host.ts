@@ -19,7 +19,7 @@ export interface ThreadStartData {
   readonly config: unknown
 }
 
-export interface ModuleThread {
+export interface WorkerThreadSpec {
   readonly id: string
   readonly url: string
   /** The actor's configuration, or a promise of it. */
@@ -31,7 +31,7 @@ export interface ModuleThread {
 }
 
 /** The default check for a hung worker. A thread that does not answer for four to six seconds is replaced. */
-export const defaultLiveness = { everyMs: 2_000, silentMs: 6_000 }
+export const defaultThreadLivenessCheck = { everyMs: 2_000, silentMs: 6_000 }
 /** The timeout for a new worker to call `serveThread`. */
 const loadMs = 30_000
 /** The timeout for `terminate`. A worker in a system call does not exit immediately. */
@@ -46,7 +46,7 @@ const maxHungWorkers = 2
 const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
-export function createThreadSpec(thread: ModuleThread): ResolvedChildSpec {
+export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildSpec {
   const { id, config, restart, shutdownMs, started } = thread
   return omitUndefined({
     id,
@@ -110,7 +110,7 @@ class ThreadCell extends ActorCell {
 class ThreadHost {
   link: ThreadPort | undefined
   readonly #kernel: ActorRuntime
-  readonly #thread: ModuleThread
+  readonly #thread: WorkerThreadSpec
   #worker: Worker | undefined
   /** Cancels a start that has not created its worker yet. */
   #cancelStart: ((reason: Error) => void) | undefined
@@ -128,7 +128,7 @@ class ThreadHost {
   #cancelTimer: Cancel | undefined
   #cancelTerminateTimeout: Cancel | undefined
 
-  constructor(kernel: ActorRuntime, thread: ModuleThread) {
+  constructor(kernel: ActorRuntime, thread: WorkerThreadSpec) {
     this.#kernel = kernel
     this.#thread = thread
   }

@@ -10,13 +10,13 @@ import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-stor
 import { hasProbeAnnotation } from "../../config/pools.ts"
 import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { DetectConflict } from "./conflict-detector.ts"
+import type { DetectConflictRequest } from "./conflict-detector.ts"
 
 export interface AddressProbeConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "watch">
   readonly store: ConfigMapStore
-  readonly detector: ThreadEntry<DetectConflict>
+  readonly detector: ThreadEntry<DetectConflictRequest>
 }
 
 type Message =
@@ -28,7 +28,11 @@ interface AddressProbeState {
   readonly config: AddressProbeConfig
   readonly configurationWatch: { stop(): void }
   active?:
-    | { readonly detector: ActorRef<DetectConflict>; readonly watch: { stop(): Promise<void> }; isReady: boolean }
+    | {
+        readonly detector: ActorRef<DetectConflictRequest>
+        readonly watch: { stop(): Promise<void> }
+        isReady: boolean
+      }
     | undefined
   data: ConfigMapData
   lastRequestId?: string
@@ -103,7 +107,7 @@ async function handleRequest(state: AddressProbeState, context: Context<Message>
   if (request.id === state.lastRequestId || decodeProbeResult(data, request, nodeName) !== undefined) return
   state.lastRequestId = request.id
   state.isBusy = true
-  const result = await context.ask<DetectConflict, AddressProbeResult>(
+  const result = await context.ask<DetectConflictRequest, AddressProbeResult>(
     active.detector,
     (replyTo) => ({ kind: "detect", address: request.address, replyTo }),
     detectTimeoutMs,

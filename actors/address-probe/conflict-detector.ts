@@ -15,7 +15,7 @@ export interface ConflictDetectorConfig {
 }
 
 /** Requests a check whether a host on this node's segments uses `address`. The reply takes at most about a second. */
-export interface DetectConflict {
+export interface DetectConflictRequest {
   readonly kind: "detect"
   readonly address: Ip
   readonly replyTo: ActorRef<AddressProbeResult>
@@ -26,7 +26,7 @@ const intervalMs = 340
 const maxInterfaces = 3
 
 /** Detects address conflicts as in RFC 5227 §2.1.1 and RFC 4862 §5.4, with fewer probes and shorter waits. */
-export const conflictDetectorActor: Actor<ConflictDetectorConfig, ConflictDetectorConfig, DetectConflict> = {
+export const conflictDetectorActor: Actor<ConflictDetectorConfig, ConflictDetectorConfig, DetectConflictRequest> = {
   kind: "conflict-detector",
   start: (config) => config,
   async receive(config, { address, replyTo }, context) {

@@ -2,7 +2,7 @@ import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
+import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
@@ -105,9 +105,9 @@ export interface AllocatorState {
   running: RunningReconcile | undefined
   reconciles: number
   /** Queue and processing times of decisions. */
-  readonly deciding: WorkMeter
+  readonly deciding: WorkQueueMeter
   /** Processing times of configuration changes. */
-  readonly configuring: WorkMeter
+  readonly configuring: WorkQueueMeter
   /**
    * The number of Service and configuration updates. `updateErrors` counts those that left a Service without an
    * address.
@@ -144,8 +144,8 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     stalled: new Set(),
     running: undefined,
     reconciles: 0,
-    deciding: createWorkMeter(() => clock.monotonicMs()),
-    configuring: createWorkMeter(() => clock.monotonicMs()),
+    deciding: createWorkQueueMeter(() => clock.monotonicMs()),
+    configuring: createWorkQueueMeter(() => clock.monotonicMs()),
     updates: 0,
     updateErrors: 0,
     isReady: false,

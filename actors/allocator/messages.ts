@@ -2,7 +2,7 @@ import type { ConfigurationCondition, PoolStatus, ServiceEvent } from "../../con
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { WorkCounts } from "../../common/work-meter.ts"
+import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { PoolReservations } from "../../decisions/allocation/address-candidate.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -92,7 +92,7 @@ export type StatusWriterMessage =
 
 export interface StatusWriterMetrics {
   /** The work queue metrics of Service status writes. A conflict counts as an error. */
-  readonly writing: WorkCounts
+  readonly writing: WorkQueueCounts
   readonly workers: number
 }
 
@@ -142,8 +142,8 @@ export interface AllocatorMetrics {
   readonly retention: { readonly addresses: number; readonly evictions: number; readonly errors: number }
   /** The number of completed address conflict probes, by result. */
   readonly probes: Readonly<Record<string, number>>
-  readonly deciding: WorkCounts
-  readonly configuring: WorkCounts
+  readonly deciding: WorkQueueCounts
+  readonly configuring: WorkQueueCounts
   /** Number of Service and configuration updates received. */
   readonly updates: number
   /** Number of updates that left a Service without its addresses. */

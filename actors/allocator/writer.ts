@@ -1,6 +1,6 @@
 import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
+import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import {
   getIngressIps,
@@ -46,7 +46,7 @@ interface WriterState {
   /** The Services whose status is ready to be written, in order. */
   readonly ready: Set<ServiceKey>
   readonly inFlight: Map<ServiceKey, Promise<void>>
-  readonly writing: WorkMeter
+  readonly writing: WorkQueueMeter
 }
 
 /**
@@ -60,7 +60,7 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
     entries: new Map(),
     ready: new Set(),
     inFlight: new Map(),
-    writing: createWorkMeter(() => environment.clock.monotonicMs()),
+    writing: createWorkQueueMeter(() => environment.clock.monotonicMs()),
   }),
   receive(state, message, context) {
     const { entries } = state

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { EndpointFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { versionCheckMs } from "../../supervision/desired-state.ts"
+import { versionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -80,7 +80,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
     }
     subscribeToLayer2(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    context.timers.every("check-versions", versionCheckMs, { kind: "check-versions" })
+    context.timers.every("check-versions", versionCheckIntervalMs, { kind: "check-versions" })
     return initialAnnouncerState(config, context)
   },
   receive(state, message, context) {

@@ -11,13 +11,13 @@ import {
 import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */
-export type CountBgpNodes = (service: ServiceFacts, endpoints: EndpointFacts | undefined, poolName: string) => number
+export type BgpNodeCounter = (service: ServiceFacts, endpoints: EndpointFacts | undefined, poolName: string) => number
 
 /**
- * Creates a `CountBgpNodes` for one view of the cluster. All nodes apply the same rules, so this node can count the
+ * Creates a `BgpNodeCounter` for one view of the cluster. All nodes apply the same rules, so this node can count the
  * others.
  */
-export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): CountBgpNodes {
+export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): BgpNodeCounter {
   const { nodes, speakers } = view
   const eligible = [...nodes.values()].filter(
     ({ name }) =>

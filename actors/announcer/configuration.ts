@@ -4,8 +4,8 @@ import { compileConfiguration } from "../../config/compile.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import type { ConfigurationFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { Snapshot } from "../../config/snapshot.ts"
-import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
+import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { Announcements } from "./facts.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
@@ -17,7 +17,7 @@ export interface SpeakerConfiguration {
   /** The names of all BGPPeers in the newest resources, valid or not. */
   readonly peerNames: ReadonlySet<string>
   /** The active configuration. */
-  readonly snapshot: Snapshot | undefined
+  readonly snapshot: ConfigurationSnapshot | undefined
   /** True if the newest custom resources were rejected. */
   readonly stale: boolean
   readonly errors: readonly string[]
@@ -28,7 +28,7 @@ export interface SpeakerConfiguration {
   /** Counts configurations that were rejected because a Service would lose its pool. */
   readonly updateErrors: number
   /** Processing times of configuration changes. */
-  readonly meter: WorkMeter
+  readonly meter: WorkQueueMeter
 }
 
 export const initialConfiguration = (nowMs: () => number): SpeakerConfiguration => ({
@@ -40,12 +40,12 @@ export const initialConfiguration = (nowMs: () => number): SpeakerConfiguration 
   refusedFor: undefined,
   reported: undefined,
   updateErrors: 0,
-  meter: createWorkMeter(nowMs),
+  meter: createWorkQueueMeter(nowMs),
 })
 
 export type ConfigurationVerdict =
   /** The resources are accepted. `notes` describes settings that have no effect. */
-  | { readonly kind: "accepted"; readonly snapshot: Snapshot; readonly notes: readonly string[] }
+  | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
   /** The resources are valid, but an announced Service would lose its pool. They are retried when the announcements change. */
@@ -55,7 +55,7 @@ export type ConfigurationVerdict =
 export function decideConfiguration(
   facts: ConfigurationFacts,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
-  active: Snapshot | undefined,
+  active: ConfigurationSnapshot | undefined,
   announcements: Announcements,
 ): ConfigurationVerdict {
   const compiled = compileConfiguration(facts, { nodeName, mode })

@@ -5,8 +5,8 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import { decideBgp } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { isOnlyDrained } from "../../decisions/announcement/layer2.ts"
-import { isTroupeOnlyReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { isExcludedOnlyByDrain } from "../../decisions/announcement/layer2.ts"
+import { isReasonIgnoredByMetallb, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { decideService, type ServiceDecision } from "../../decisions/announcement/service.ts"
 import type { DrainedService, DrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOver } from "./drain.ts"
@@ -84,7 +84,7 @@ function layer2Status(
   const leader = then.layer2.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
   const to = leader === nodeName ? undefined : leader
   const wasAnnouncedLocally = ips.some(wasOwn) && (isDrained || !isDone)
-  const isUnannounced = to === undefined && !isAnnouncedLocally && isOnlyDrained(now.layer2, nodeName)
+  const isUnannounced = to === undefined && !isAnnouncedLocally && isExcludedOnlyByDrain(now.layer2, nodeName)
   if (!isAnnouncedLocally && !wasAnnouncedLocally && !isUnannounced) return undefined
   const localState = isDrained ? "retained" : "announced"
   const state = isAnnouncedLocally ? localState : isUnannounced ? "unannounced" : isDone ? "moved" : "handing-over"
@@ -105,7 +105,7 @@ function bgpStatus(
 ): DrainedService | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const dropped = now.bgp.reasons.some(
-    (reason) => reason.rule === "node-ineligible" && isTroupeOnlyReason(reason.reason),
+    (reason) => reason.rule === "node-ineligible" && isReasonIgnoredByMetallb(reason.reason),
   )
   if (!isAnnouncedLocally && !dropped) return undefined
   const pool = findServicePool(now.ips, view.snapshot, service.labels)

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { minPoliciesMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import type { Snapshot } from "../../config/snapshot.ts"
+import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
   selectAdvertisements,
   listConsideredNodes,
@@ -15,9 +15,9 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type ElectionFacts, buildElectionFacts } from "../../decisions/announcement/policies.ts"
 import { resolveServiceAddresses } from "../../decisions/announcement/service.ts"
 import {
-  noSpread,
+  emptySpreadAssignment,
   type SpreadAssignment,
-  type SpreadEntry,
+  type SpreadPolicyAddress,
   distributeAddresses,
 } from "../../decisions/announcement/spread.ts"
 import type { AnnouncerFacts } from "./facts.ts"
@@ -26,11 +26,11 @@ import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
 export interface SpreadPolicyState {
-  readonly entries: readonly SpreadEntry[]
+  readonly entries: readonly SpreadPolicyAddress[]
   readonly spread: SpreadAssignment
 }
 
-export const initialSpreadState: SpreadPolicyState = { entries: [], spread: noSpread }
+export const initialSpreadState: SpreadPolicyState = { entries: [], spread: emptySpreadAssignment }
 
 /**
  * Collects the facts for election policies. Policies are active only if all live speakers support them, because any
@@ -38,7 +38,7 @@ export const initialSpreadState: SpreadPolicyState = { entries: [], spread: noSp
  */
 export function collectElectionFacts(
   config: AnnouncerConfig,
-  snapshot: Snapshot,
+  snapshot: ConfigurationSnapshot,
   members: KnownMembers,
   { spread }: SpreadPolicyState,
 ): ElectionFacts | undefined {
@@ -56,14 +56,18 @@ export function collectElectionFacts(
   return { kind: "off", reason: `fast fail-over is off (${liveness?.off ?? "not configured"})` }
 }
 
-const usesPolicy = ({ pools }: Snapshot, which: (policy: string) => boolean): boolean =>
+const usesPolicy = ({ pools }: ConfigurationSnapshot, which: (policy: string) => boolean): boolean =>
   pools.values().some(({ l2Advertisements }) => l2Advertisements.some(({ election }) => election?.some(which) === true))
 
 /**
  * Redistributes the addresses with the policy `spread` if they or their nodes changed. An unchanged result keeps its
  * identity.
  */
-export function updateSpread(before: SpreadPolicyState, facts: AnnouncerFacts, view: ClusterView): SpreadPolicyState {
+export function updateSpreadAssignment(
+  before: SpreadPolicyState,
+  facts: AnnouncerFacts,
+  view: ClusterView,
+): SpreadPolicyState {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? entriesOf(facts, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
@@ -75,8 +79,8 @@ export function updateSpread(before: SpreadPolicyState, facts: AnnouncerFacts, v
  * Returns the input of the policy `spread`: one entry per address, sorted. For a shared address, the first Service
  * counts.
  */
-function entriesOf({ records, endpoints }: AnnouncerFacts, view: ClusterView): readonly SpreadEntry[] {
-  const byIp = new Map<string, SpreadEntry>()
+function entriesOf({ records, endpoints }: AnnouncerFacts, view: ClusterView): readonly SpreadPolicyAddress[] {
+  const byIp = new Map<string, SpreadPolicyAddress>()
   for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const entry = service && spreadEntry(service, endpoints.get(key), view, shared)
     if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)
@@ -93,7 +97,7 @@ function spreadEntry(
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
   shared: SharedAddress | undefined,
-): SpreadEntry | undefined {
+): SpreadPolicyAddress | undefined {
   const { speakers } = view
   const found = resolveServiceAddresses(service, view)
   if (found === undefined || speakers === "unknown") return undefined

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
-import type { Snapshot } from "../../config/snapshot.ts"
+import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { takeSetValues } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
@@ -9,10 +9,10 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { findSharingServices, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
-import { compareViews, isAffected } from "../../decisions/announcement/view-change.ts"
+import { compareViews, isAffectedByViewChange } from "../../decisions/announcement/view-change.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectElectionFacts, updateSpread } from "./election-facts.ts"
+import { collectElectionFacts, updateSpreadAssignment } from "./election-facts.ts"
 import { buildDecisionInput, isManagedService, listAdvertisedPrefixes, updateServiceRecord } from "./facts.ts"
 import { collectDownLinks, decideLiveness, toSegmentMemberState } from "./members.ts"
 import { type DecisionResult, announcedServiceActor } from "./service.ts"
@@ -56,13 +56,13 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   })
 }
 
-function namedPorts(snapshot: Snapshot, masters: ClusterView["masters"]): ClusterView["masters"] {
+function namedPorts(snapshot: ConfigurationSnapshot, masters: ClusterView["masters"]): ClusterView["masters"] {
   if (masters === undefined) return undefined
   const names = namedInterfaces(snapshot).intersection(masters)
   return names.size === 0 ? undefined : new Map(masters.entries().filter(([name]) => names.has(name)))
 }
 
-const namedInterfaces = ({ pools }: Snapshot): ReadonlySet<string> =>
+const namedInterfaces = ({ pools }: ConfigurationSnapshot): ReadonlySet<string> =>
   new Set(
     pools
       .values()
@@ -111,7 +111,7 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
     if (
       decided === undefined ||
       requested !== undefined ||
-      isAffected(change, decided, buildDecisionInput(facts, key, record, view))
+      isAffectedByViewChange(change, decided, buildDecisionInput(facts, key, record, view))
     )
       queue(state, key)
   }
@@ -200,7 +200,7 @@ function renewSharing(state: AnnouncerState): void {
 function renewSpread(state: AnnouncerState): void {
   const { view, spreading, facts } = state
   if (view?.election?.kind !== "on") return
-  state.spreading = updateSpread(spreading, facts, view)
+  state.spreading = updateSpreadAssignment(spreading, facts, view)
   const { spread } = state.spreading
   if (spread === spreading.spread) return
   state.view = { ...view, election: { ...view.election, spread } }

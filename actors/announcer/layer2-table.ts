@@ -30,7 +30,7 @@ export interface Layer2TableState {
   readonly yielded: Map<Ip, number>
 }
 
-export const initialLayer2Publication = (table: Layer2TableState["table"]): Layer2TableState => ({
+export const initialLayer2TableState = (table: Layer2TableState["table"]): Layer2TableState => ({
   table,
   isWaiting: false,
   report: undefined,

@@ -1,10 +1,10 @@
 import type { Member, Members } from "../../cluster/messages.ts"
 import type { WitnessReport } from "../../cluster/witness/messages.ts"
-import type { Snapshot } from "../../config/snapshot.ts"
-import type { WorkCounts } from "../../common/work-meter.ts"
+import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { SavedState } from "../../supervision/desired-state.ts"
+import type { SavedDesiredState } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
 import type { PeersStatus } from "../peers/messages.ts"
@@ -32,12 +32,12 @@ export type AnnouncerCommand =
   | { readonly kind: "peers-started" }
   | { readonly kind: "reports-started" }
   /** The last valid configuration before the announcer crashed. It stays active if the current one is invalid. */
-  | { readonly kind: "last-valid"; readonly snapshot: Snapshot }
+  | { readonly kind: "last-valid"; readonly snapshot: ConfigurationSnapshot }
   /**
    * Restores the layer 2 address table from before the announcer crashed. A layer 2 thread that starts before the first
    * decisions gets this table.
    */
-  | { readonly kind: "restore"; readonly saved: SavedState<Layer2TableHeader, Ip, Layer2Address> | undefined }
+  | { readonly kind: "restore"; readonly saved: SavedDesiredState<Layer2TableHeader, Ip, Layer2Address> | undefined }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly drained: boolean }
   /** Requests a `DrainStatus`. `bgp` is the state of the sessions, which the reply includes. */
@@ -180,6 +180,6 @@ export interface SpeakerMetrics extends PeersStatus {
   readonly updateErrors: number
   readonly configurationLoaded: boolean
   readonly configurationStale: boolean
-  readonly deciding?: WorkCounts
-  readonly configuring?: WorkCounts
+  readonly deciding?: WorkQueueCounts
+  readonly configuring?: WorkQueueCounts
 }

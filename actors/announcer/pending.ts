@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import { type WorkMeter, createWorkMeter } from "../../common/work-meter.ts"
+import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The announcer's work queues. Changed in place. */
@@ -29,10 +29,10 @@ export interface PendingDecisions {
   /** The deadline for the next update to the `reports` actor. Undefined if none is due. */
   reportDeadlineMs: number | undefined
   /** Queue and processing times of decisions. */
-  readonly deciding: WorkMeter
+  readonly deciding: WorkQueueMeter
 }
 
-export const initialPendingWork = (nowMs: () => number): PendingDecisions => ({
+export const initialPendingDecisions = (nowMs: () => number): PendingDecisions => ({
   due: new Set(),
   isEvaluating: false,
   sharing: new Set(),
@@ -43,5 +43,5 @@ export const initialPendingWork = (nowMs: () => number): PendingDecisions => ({
   isDirty: false,
   isFlushScheduled: false,
   reportDeadlineMs: undefined,
-  deciding: createWorkMeter(nowMs),
+  deciding: createWorkQueueMeter(nowMs),
 })

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { ReportedService, Layer2NetworkState } from "../reports/messages.ts"
-import { createBgpNodeCounter, type CountBgpNodes } from "./bgp-nodes.ts"
+import { createBgpNodeCounter, type BgpNodeCounter } from "./bgp-nodes.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { describeIneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncerFacts } from "./facts.ts"
@@ -18,7 +18,7 @@ export function* listReportedServices(
   { records, endpoints }: AnnouncerFacts,
   view: ClusterView,
 ): Iterable<readonly [ServiceKey, ReportedService | undefined]> {
-  let countNodes: CountBgpNodes | undefined
+  let countNodes: BgpNodeCounter | undefined
   for (const key of keys) {
     const { service, decided } = records.get(key) ?? {}
     if (service === undefined || decided === undefined) {

@@ -9,12 +9,12 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type DrainState, initialDrainState } from "./drain.ts"
 import { initialSpreadState, type SpreadPolicyState } from "./election-facts.ts"
 import { type AnnouncerFacts, initialAnnouncerFacts } from "./facts.ts"
-import { type Layer2TableState, initialLayer2Publication } from "./layer2-table.ts"
+import { type Layer2TableState, initialLayer2TableState } from "./layer2-table.ts"
 import { type KnownMembers, initialMembers } from "./members.ts"
-import { initialPendingWork, type PendingDecisions } from "./pending.ts"
+import { initialPendingDecisions, type PendingDecisions } from "./pending.ts"
 import { initialStickyClaims, type StickyClaims } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { initialWitnessExchange, type WitnessSyncState } from "./witness.ts"
+import { initialWitnessSyncState, type WitnessSyncState } from "./witness.ts"
 
 /**
  * The announcer's state. Each part has its own file. A changed part is replaced by a new object, unless its comment
@@ -51,13 +51,13 @@ export function initialAnnouncerState(
     facts: initialAnnouncerFacts(),
     configuration: initialConfiguration(nowMs),
     members: initialMembers,
-    layer2: initialLayer2Publication(new DesiredState(self, "table")),
+    layer2: initialLayer2TableState(new DesiredState(self, "table")),
     sticky: initialStickyClaims,
-    witness: initialWitnessExchange,
+    witness: initialWitnessSyncState,
     drain: initialDrainState(),
     view: undefined,
     spreading: initialSpreadState,
-    pending: initialPendingWork(nowMs),
+    pending: initialPendingDecisions(nowMs),
     routes: new DesiredState(self, "routes"),
     services: new DesiredState(self, "services"),
     neighbours: undefined,

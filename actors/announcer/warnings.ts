@@ -3,7 +3,7 @@ import { describeLayer2Reason } from "../../decisions/announcement/layer2-reason
 import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import {
   describeIneligibleReason,
-  isTroupeOnlyReason,
+  isReasonIgnoredByMetallb,
   type IneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 
@@ -31,7 +31,7 @@ export function findVerdictWarnings({ decision, reasons }: ServiceVerdict): read
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
       // A drain is intended, so it causes no warning. The withdrawal is logged anyway.
-    } else if (reason.rule === "node-ineligible" && !isTroupeOnlyReason(reason.reason)) {
+    } else if (reason.rule === "node-ineligible" && !isReasonIgnoredByMetallb(reason.reason)) {
       const message = `speaker's node may not announce: ${describeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",

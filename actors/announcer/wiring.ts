@@ -1,8 +1,8 @@
 import type { GossipCommand } from "../../cluster/messages.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Snapshot } from "../../config/snapshot.ts"
-import type { Resync } from "../../supervision/desired-state.ts"
+import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
+import type { ResyncRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2Table } from "../layer2/messages.ts"
@@ -24,7 +24,7 @@ export interface AnnouncerConfig {
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** The actor that keeps the accepted configuration and the layer 2 table across restarts of the announcer. */
-  readonly stateHolder: ActorRef<{ readonly kind: "accepted"; readonly snapshot: Snapshot } | Layer2Table>
+  readonly stateHolder: ActorRef<{ readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot } | Layer2Table>
   /** The BGP backend. Absent for native BGP. */
   readonly mode?: "frr" | "frr-k8s"
   readonly loadBalancerClass?: string
@@ -38,7 +38,7 @@ export interface AnnouncerConfig {
 }
 
 /** All messages of the announcer, including those from its children and timers. */
-export type AnnouncerMessage = AnnouncerCommand | DecisionResult | Resync | InternalMessage
+export type AnnouncerMessage = AnnouncerCommand | DecisionResult | ResyncRequest | InternalMessage
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   | { readonly kind: "evaluate-due" }

@@ -1,7 +1,7 @@
 import type { Member } from "../../cluster/messages.ts"
 import type { WitnessCommand, WitnessReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { selectAddressesToYield, type SplitBrainAction, settleAfterMs } from "./yield-to-witness.ts"
+import { selectAddressesToYield, type SplitBrainAction, splitBrainYieldDelayMs } from "./yield-to-witness.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 
 /**
@@ -17,7 +17,7 @@ export interface WitnessSyncState {
   readonly reachedSince: ReadonlyMap<string, number>
 }
 
-export const initialWitnessExchange: WitnessSyncState = {
+export const initialWitnessSyncState: WitnessSyncState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
@@ -52,7 +52,7 @@ export function withWitnessYields(
   const isSame = yielded.symmetricDifference(witness.yielded).size === 0
   return {
     next: { ...witness, reachedSince: since, yielded: isSame ? witness.yielded : yielded },
-    dueMs: Math.min(...[...since.values()].map((ms) => ms + settleAfterMs).filter((ms) => ms > nowMs)),
+    dueMs: Math.min(...[...since.values()].map((ms) => ms + splitBrainYieldDelayMs).filter((ms) => ms > nowMs)),
   }
 }
 

@@ -28,7 +28,7 @@ interface YieldContext {
  * The time for which a conflicting node must stay alive in gossip before the action `settle` yields an address to it.
  * It is longer than gossip needs to detect a partition.
  */
-export const settleAfterMs = 20_000
+export const splitBrainYieldDelayMs = 20_000
 
 /** Returns the addresses that this node leads but yields to a newer claim at the witness. */
 export function selectAddressesToYield(
@@ -41,7 +41,7 @@ export function selectAddressesToYield(
     if (onSplit === "report" || (onSplit === "settle" && reached === undefined)) return false
     const { ownEpoch } = conflict
     if (ownEpoch === undefined) return before.has(conflict.ip)
-    const isLong = onSplit === "fence" || (reached ?? 0) >= settleAfterMs
+    const isLong = onSplit === "fence" || (reached ?? 0) >= splitBrainYieldDelayMs
     return isLong && outranksClaim(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())

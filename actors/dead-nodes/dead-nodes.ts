@@ -3,10 +3,10 @@ import type { NodeFacts } from "../../config/facts.ts"
 import { isCordoned, isNotReady } from "../../config/node-taints.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
-import { probeKernel } from "../node-watch/tcp-probe.ts"
+import { probeNodeByTcp } from "../node-watch/tcp-probe.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "./messages.ts"
 import {
-  decideNodeState,
+  decideDeadNode,
   type DeadNodeCandidate,
   type DeadNodeEvidence,
   type DeadNodeLimits,
@@ -258,7 +258,7 @@ function startProbe(state: DeadNodesState, node: string, context: Context<Messag
 function probeNode({ nodes }: DeadNodesState, node: string, context: Context<Message>): void {
   for (const address of nodes.get(node)?.internalIPs ?? [])
     for (const port of probePorts)
-      probeKernel(context.environment.network, { address, port, timeoutMs: probeTimeoutMs }, () =>
+      probeNodeByTcp(context.environment.network, { address, port, timeoutMs: probeTimeoutMs }, () =>
         context.send(context.self, { kind: "probe-result", node, answers: "yes" }),
       )
 }
@@ -275,7 +275,7 @@ const freshReports = ({ reports }: DeadNodesState, nowMs: number): readonly (rea
 function verdictOn(state: DeadNodesState, node: string, nowMs: number): DeadNodeVerdict {
   const { nodes, dead, leases, connectedSinceMs = nowMs, config } = state
   const fresh = freshReports(state, nowMs)
-  return decideNodeState({
+  return decideDeadNode({
     node,
     reports: new Map(fresh.map(([speaker, { report }]) => [speaker, report])),
     late: new Set(fresh.filter(([, { late }]) => late.has(node)).map(([speaker]) => speaker)),

@@ -1,6 +1,6 @@
 import type { HistoryEntry } from "./entry.ts"
-import type { AddressesDecided, HistoryCommand } from "./messages.ts"
-import { describeReservations } from "../../decisions/allocation/reasons.ts"
+import type { AllocationDecidedMessage, HistoryCommand } from "./messages.ts"
+import { describeRetentionAndConflicts } from "../../decisions/allocation/reasons.ts"
 
 /** Returns the entry for an allocation decision, or undefined if the Service neither had nor needs an address. */
 export function buildAddressEntry({
@@ -10,12 +10,14 @@ export function buildAddressEntry({
   decision,
   reasons,
   overwrittenBy,
-}: Omit<AddressesDecided, "kind" | "inputs">): HistoryEntry | undefined {
+}: Omit<AllocationDecidedMessage, "kind" | "inputs">): HistoryEntry | undefined {
   const { state, ingress, condition } = decision
   const common = {
     atMs,
     service,
-    ...(condition !== undefined && { reasons: [condition.message, ...describeReservations(reasons)].join("; ") }),
+    ...(condition !== undefined && {
+      reasons: [condition.message, ...describeRetentionAndConflicts(reasons)].join("; "),
+    }),
     ...(overwrittenBy !== undefined && { overwrittenBy }),
   }
   if (ingress.length > 0) {

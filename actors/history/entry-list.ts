@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type HistoryEntry, parseHistoryEntry, mentionsAny } from "./entry.ts"
-import { createCompletenessMarker, type RecordedFact, isRecordedFact, isFactLine } from "./facts.ts"
+import { createReplayStartMarker, type RecordedDecisionInput, isRecordedDecisionInput, isFactLine } from "./facts.ts"
 import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
 /** Memory budget per entry, in characters. */
-export const charactersPerEntry = 400
+export const historyEntryBudgetChars = 400
 
 /**
  * A bounded list of history entries and recorded facts, as JSON lines. When it is full, the oldest lines are dropped.
@@ -20,7 +20,7 @@ export class HistoryBuffer {
   /** Number of lines dropped so far. */
   #dropped = 0
   #characters = 0
-  /** The number of lines that are recorded inputs of decisions (`RecordedFact`). */
+  /** The number of lines that are recorded inputs of decisions (`RecordedDecisionInput`). */
   #facts = 0
   /** Number of entries added so far. */
   #written = 0
@@ -37,7 +37,7 @@ export class HistoryBuffer {
   }
 
   /** Adds an entry and returns its JSON line. Returns undefined if it repeats the active entry of its subject. */
-  add(entry: HistoryEntry | RecordedFact): string | undefined {
+  add(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = subjectOf(entry)
@@ -47,7 +47,7 @@ export class HistoryBuffer {
     if (subject !== undefined) {
       const known = this.#active.get(subject)
       if (isActive(entry)) {
-        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry | RecordedFact, entry))
+        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry | RecordedDecisionInput, entry))
           return undefined
         this.#active.set(subject, { line, atMs: entry.atMs, position })
       } else this.#active.delete(subject)
@@ -57,7 +57,7 @@ export class HistoryBuffer {
     this.#characters += line.length
     if (entry.type === "fact") this.#facts++
     else this.#written++
-    while (this.counts.entries > this.#maxEntries || this.#characters > this.#maxEntries * charactersPerEntry)
+    while (this.counts.entries > this.#maxEntries || this.#characters > this.#maxEntries * historyEntryBudgetChars)
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
   }
@@ -78,7 +78,7 @@ export class HistoryBuffer {
     const first = Math.max(0, from - this.#dropped)
     const lines = this.#lines.slice(first).filter((line, i) => wanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
-    const between = facts && olderActive.length > 0 ? [JSON.stringify(createCompletenessMarker(oldestMs ?? 0))] : []
+    const between = facts && olderActive.length > 0 ? [JSON.stringify(createReplayStartMarker(oldestMs ?? 0))] : []
     return omitUndefined({
       lines: [...olderActive, ...between, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
@@ -132,10 +132,10 @@ export class HistoryBuffer {
  * Parses a line of a history file. Returns undefined if it is invalid, such as the partial last line of a killed
  * process.
  */
-function parseLine(line: string): HistoryEntry | RecordedFact | undefined {
+function parseLine(line: string): HistoryEntry | RecordedDecisionInput | undefined {
   try {
     const value: unknown = JSON.parse(line)
-    return isRecordedFact(value) ? value : parseHistoryEntry(value)
+    return isRecordedDecisionInput(value) ? value : parseHistoryEntry(value)
   } catch {
     return undefined
   }
@@ -149,7 +149,7 @@ const lineMentionsAny = (line: string, subject: readonly string[]): boolean =>
  * Returns the key of the state that an entry describes. A later entry with the same key replaces it. Undefined for
  * one-off events.
  */
-function subjectOf(entry: HistoryEntry | RecordedFact): string | undefined {
+function subjectOf(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
   switch (entry.type) {
     case "fact":
       return entry.subject === "everything" ? undefined : `fact ${entry.subject}`
@@ -191,12 +191,12 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
   "path-down",
   "configuration-adopted",
 ])
-const isActive = (entry: HistoryEntry | RecordedFact): boolean =>
+const isActive = (entry: HistoryEntry | RecordedDecisionInput): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
 /**
  * Returns true if two entries differ only in time, as when a restarted actor sends its state again. An entry for an
  * overwritten status is never a duplicate.
  */
-const isDuplicate = (a: HistoryEntry | RecordedFact, b: HistoryEntry | RecordedFact): boolean =>
+const isDuplicate = (a: HistoryEntry | RecordedDecisionInput, b: HistoryEntry | RecordedDecisionInput): boolean =>
   !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

@@ -8,7 +8,7 @@ import type { SharedAddress } from "../../decisions/announcement/candidates.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { canServe, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
-import { noSpread } from "../../decisions/announcement/spread.ts"
+import { emptySpreadAssignment } from "../../decisions/announcement/spread.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { toTaggedJson } from "./json-value.ts"
 import type { AllocationInputs, PoolRequestRecord } from "./messages.ts"
@@ -18,7 +18,7 @@ import type { AllocationHints } from "../../decisions/allocation/reservations.ts
  * A recorded input of decisions, such as a node or a pool, for `replay.ts`. It is valid until the next fact about the
  * same subject. Facts contain only the fields that decisions read, and no secrets.
  */
-export interface RecordedFact {
+export interface RecordedDecisionInput {
   readonly atMs: number
   readonly type: "fact"
   /**
@@ -33,13 +33,13 @@ export interface RecordedFact {
 /**
  * Creates a marker that invalidates all earlier facts. It is written when the history actor starts or rotates its file.
  */
-const resetMarker = (atMs: number): RecordedFact => createDeletionFact(atMs, "everything")
+const resetMarker = (atMs: number): RecordedDecisionInput => createDeletionFact(atMs, "everything")
 
 /**
  * Creates a marker for the point from which facts are complete. Earlier decisions cannot be replayed, because their
  * facts were dropped.
  */
-export const createCompletenessMarker = (atMs: number): RecordedFact => ({
+export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => ({
   atMs,
   type: "fact",
   subject: "everything",
@@ -50,7 +50,7 @@ export const createCompletenessMarker = (atMs: number): RecordedFact => ({
 export const isFactLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Validates parsed JSON from a file or another daemon. */
-export const isRecordedFact = (value: unknown): value is RecordedFact =>
+export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisionInput =>
   typeof value === "object" &&
   value !== null &&
   "type" in value &&
@@ -91,7 +91,7 @@ export function* recordAnnouncementFacts(
   key: ServiceKey,
   { service, endpoints, view, shared }: ElectionInput,
   before: ClusterView | undefined,
-): Iterable<RecordedFact> {
+): Iterable<RecordedDecisionInput> {
   if (before === undefined) yield resetMarker(atMs)
   if (view !== before) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
@@ -119,7 +119,7 @@ export function* recordAllocationFacts(
   key: ServiceKey,
   { service, pools, hints, exchanges }: AllocationInputs,
   before: ReadonlyMap<string, Pool> | undefined,
-): Iterable<RecordedFact> {
+): Iterable<RecordedDecisionInput> {
   if (before === undefined) yield resetMarker(atMs)
   if (pools !== before) yield* changes(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
@@ -130,8 +130,12 @@ export function* recordAllocationFacts(
   )
 }
 
-export const createDeletionFact = (atMs: number, subject: string): RecordedFact => ({ atMs, type: "fact", subject })
-const fact = (atMs: number, subject: string, value: unknown): RecordedFact => ({
+export const createDeletionFact = (atMs: number, subject: string): RecordedDecisionInput => ({
+  atMs,
+  type: "fact",
+  subject,
+})
+const fact = (atMs: number, subject: string, value: unknown): RecordedDecisionInput => ({
   atMs,
   type: "fact",
   subject,
@@ -144,14 +148,14 @@ function* changes<T>(
   now: ReadonlyMap<string, T>,
   before: ReadonlyMap<string, T> | undefined,
   read: (one: T) => T,
-): Iterable<RecordedFact> {
+): Iterable<RecordedDecisionInput> {
   for (const [name, one] of now) if (before?.get(name) !== one) yield fact(atMs, `${kind} ${name}`, read(one))
   for (const name of before?.keys() ?? []) if (!now.has(name)) yield createDeletionFact(atMs, `${kind} ${name}`)
 }
 
 /** Returns the election facts without per-address data, which is recorded with each Service. */
 const withoutAddresses = (election: ElectionFacts): ElectionFacts =>
-  election.kind === "off" ? election : { ...election, claims: new Map(), spread: noSpread }
+  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadAssignment }
 
 /**
  * Returns a node's facts without the labels that only selectors read. The recorded pools already list the selected

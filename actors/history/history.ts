@@ -9,8 +9,13 @@ import type { SessionReport } from "../session/messages.ts"
 import { buildAddressEntry, buildServiceDeletedEntry } from "./addresses.ts"
 import { buildAnnouncementEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import { HistoryBuffer, charactersPerEntry } from "./entry-list.ts"
-import { recordAllocationFacts, recordAnnouncementFacts, type RecordedFact, createDeletionFact } from "./facts.ts"
+import { HistoryBuffer, historyEntryBudgetChars } from "./entry-list.ts"
+import {
+  recordAllocationFacts,
+  recordAnnouncementFacts,
+  type RecordedDecisionInput,
+  createDeletionFact,
+} from "./facts.ts"
 import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages.ts"
 import { buildBfdEntries, buildSessionEntries } from "./sessions.ts"
 import { buildLayer2Entry } from "./layer2.ts"
@@ -162,7 +167,7 @@ function configurationEntry({
 
 function write(
   state: EntriesState,
-  entries: readonly (HistoryEntry | RecordedFact | undefined)[],
+  entries: readonly (HistoryEntry | RecordedDecisionInput | undefined)[],
   context: Context<Message>,
 ): EntriesState {
   const lines = entries.flatMap((entry) => (entry && state.entries.add(truncateReason(entry))) ?? [])
@@ -171,7 +176,7 @@ function write(
   return state.waiting.size > 0 ? replyToWaiting(next, [...state.waiting.keys()], context, "if-not-empty") : next
 }
 
-const truncateReason = (entry: HistoryEntry | RecordedFact): HistoryEntry | RecordedFact =>
+const truncateReason = (entry: HistoryEntry | RecordedDecisionInput): HistoryEntry | RecordedDecisionInput =>
   entry.type === "fact" || entry.reasons === undefined
     ? entry
     : { ...entry, reasons: truncateText(entry.reasons, maxReasonLength) }
@@ -193,7 +198,7 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
 
 /** Returns the rotation threshold. It leaves space for new lines even if there are many active entries. */
 const rotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
-  Math.max(maxEntries * charactersPerEntry, 2 * activeCharacters)
+  Math.max(maxEntries * historyEntryBudgetChars, 2 * activeCharacters)
 
 const lengthOf = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 

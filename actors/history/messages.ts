@@ -19,7 +19,7 @@ import type { AllocationHints } from "../../decisions/allocation/reservations.ts
  * cannot affect them.
  */
 export type HistoryCommand =
-  | AddressesDecided
+  | AllocationDecidedMessage
   /** A Service released its addresses because it was deleted or changed its class. */
   | {
       readonly kind: "service-deleted"
@@ -40,7 +40,7 @@ export type HistoryCommand =
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<HistoryMetrics> }
 
 /** An allocation decision that changed a Service. */
-export interface AddressesDecided {
+export interface AllocationDecidedMessage {
   readonly kind: "addresses-decided"
   /**
    * The field manager of the program that overwrote the Service's status, as in the history entry `address-assigned`.
@@ -103,7 +103,7 @@ export interface HistoryQuery {
 
 /** One page of the result of a `HistoryQuery`. */
 export interface HistoryPage {
-  /** JSON lines, oldest first. Each is a `HistoryEntry` or a `RecordedFact`. */
+  /** JSON lines, oldest first. Each is a `HistoryEntry` or a `RecordedDecisionInput`. */
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string

@@ -20,7 +20,7 @@ import {
 import { buildAddressEntry } from "./addresses.ts"
 import { buildAnnouncementEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import type { RecordedFact, RecordedServiceState, RecordedSpeakerState } from "./facts.ts"
+import type { RecordedDecisionInput, RecordedServiceState, RecordedSpeakerState } from "./facts.ts"
 import { fromTaggedJson, toTaggedJson } from "./json-value.ts"
 import type { PoolRequestRecord } from "./messages.ts"
 
@@ -53,14 +53,14 @@ interface Unchanged {
 /** The entries that can be replayed. */
 type Decision = Extract<HistoryEntry, { readonly type: `address-${string}` | `announcement-${string}` }>
 
-const isDecision = (entry: HistoryEntry | RecordedFact): entry is Decision =>
+const isDecision = (entry: HistoryEntry | RecordedDecisionInput): entry is Decision =>
   entry.type.startsWith("address-") || entry.type.startsWith("announcement-")
 
 /**
  * Repeats the decisions in one process's history, which must be sorted oldest first.
  * @throws {TypeError} if a recorded fact is malformed.
  */
-export function replayDecisions(recorded: readonly (HistoryEntry | RecordedFact)[]): ReplayResult {
+export function replayDecisions(recorded: readonly (HistoryEntry | RecordedDecisionInput)[]): ReplayResult {
   const facts = new FactStore()
   const differences: ReplayDifference[] = []
   let [same, unknown] = [0, 0]
@@ -145,7 +145,7 @@ class FactStore {
   #view: ClusterView | undefined
   nodeName: string | undefined
 
-  add({ subject, value }: RecordedFact): void {
+  add({ subject, value }: RecordedDecisionInput): void {
     if (subject === "everything") {
       this.#isComplete = true
       if (value === undefined) this.#facts.clear()

@@ -1,4 +1,4 @@
-import type { AnswerOverrides } from "../../cluster/liveness/state.ts"
+import type { ElectionOverrides } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Address } from "./messages.ts"
 
@@ -6,14 +6,14 @@ import type { Layer2Address } from "./messages.ts"
  * Where this node announces an address, as seen from one interface: `here`, `elsewhere` (on other interfaces only), or
  * undefined if nowhere.
  */
-export type AddressAnswer = "here" | "elsewhere" | undefined
+export type AnnouncementLocation = "here" | "elsewhere" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
 export const includesInterface = (interfaces: Layer2Address["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /** Returns how the interface `name` answers for an address according to the table. */
-export function decideAnswer(name: string, address: Layer2Address | undefined): AddressAnswer {
+export function getAnnouncementLocation(name: string, address: Layer2Address | undefined): AnnouncementLocation {
   if (address?.role !== "own") return undefined
   return includesInterface(address.interfaces, name) ? "here" : "elsewhere"
 }
@@ -23,10 +23,10 @@ export function decideAnswer(name: string, address: Layer2Address | undefined): 
  * applied to the table.
  */
 export function applyOverrides(
-  answer: AddressAnswer,
+  answer: AnnouncementLocation,
   ip: Ip,
-  { taken, yielded, handingOver }: AnswerOverrides,
-): AddressAnswer {
+  { taken, yielded, handingOver }: ElectionOverrides,
+): AnnouncementLocation {
   if (yielded.has(ip)) return undefined
   return taken.has(ip) || handingOver?.has(ip) === true ? "here" : answer
 }
@@ -34,7 +34,7 @@ export function applyOverrides(
 const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses whose take-over, yield or hand-over differs between `before` and `after`. */
-export const diffOverrides = (before: AnswerOverrides, after: AnswerOverrides): readonly Ip[] =>
+export const diffOverrides = (before: ElectionOverrides, after: ElectionOverrides): readonly Ip[] =>
   (["taken", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),
   ])

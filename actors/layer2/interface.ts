@@ -1,4 +1,4 @@
-import type { AnswerOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
+import type { ElectionOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
@@ -6,7 +6,13 @@ import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
-import { type AddressAnswer, decideAnswer, diffOverrides, includesInterface, applyOverrides } from "./answers.ts"
+import {
+  type AnnouncementLocation,
+  getAnnouncementLocation,
+  diffOverrides,
+  includesInterface,
+  applyOverrides,
+} from "./answers.ts"
 import {
   queueGratuitousAnnouncements,
   restartBursts,
@@ -25,7 +31,7 @@ import { livenessActor, type LivenessMessage, type LivenessActorReport, type Liv
 import { noOverrides } from "./overrides.ts"
 
 export interface InterfaceConfig {
-  readonly settings: AnnouncementSettings
+  readonly settings: InterfaceAnnouncementSettings
   readonly resources: SharedLayer2Resources
   readonly parent: ActorRef<InterfaceReport | LivenessActorReport>
   /** The address table, shared by all interfaces. The parent changes it, and then sends `desired` with the changed addresses. */
@@ -39,7 +45,7 @@ export type InterfaceReport =
   | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
 
 /** Per-interface settings from the speaker's flags. */
-export interface AnnouncementSettings {
+export interface InterfaceAnnouncementSettings {
   readonly receive?: "all-multicast" | "promiscuous"
   /** Interval of periodic announcements. If absent, only new addresses are announced. */
   readonly repeatMs?: number
@@ -83,18 +89,18 @@ export interface InterfaceState {
   readonly activity: LinkActivity
   readonly desired: InterfaceDesiredState | undefined
   /** How this interface currently answers for each address, according to the address table. */
-  readonly answers: Map<Ip, AddressAnswer>
+  readonly answers: Map<Ip, AnnouncementLocation>
   /**
    * The changed answers that take effect once the failure detection actor has seen the change. Undefined if that actor
    * is up to date.
    */
-  readonly waiting: Map<Ip, AddressAnswer> | undefined
+  readonly waiting: Map<Ip, AnnouncementLocation> | undefined
   /** The addresses that the interface's failure detection actor tracks. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<LivenessMessage> | undefined
   readonly generation: number
-  readonly overrides: AnswerOverrides
+  readonly overrides: ElectionOverrides
   readonly responders: Readonly<Partial<Record<NeighborProtocol, Responder>>>
   /** The addresses that this interface announces. Their protocol has an open socket. */
   readonly announced: Set<Ip>
@@ -184,10 +190,10 @@ function desired(before: InterfaceState, message: InterfaceDesiredState, context
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
-  const waiting = before.waiting ?? new Map<Ip, AddressAnswer>()
+  const waiting = before.waiting ?? new Map<Ip, AnnouncementLocation>()
   for (const ip of changed) {
     const address = config.table.get(ip)
-    const answer = decideAnswer(link.name, address)
+    const answer = getAnnouncementLocation(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
     if (livenessConfig !== undefined && toRankedAddress(message, livenessConfig, ip, address) !== undefined)
@@ -225,7 +231,7 @@ const selectionOf = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
 /** Puts the changed answers in `state.waiting` into effect. */
-function commit(state: InterfaceState, overrides: AnswerOverrides, context: Self): InterfaceState {
+function commit(state: InterfaceState, overrides: ElectionOverrides, context: Self): InterfaceState {
   context.timers.cancel("watch-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
   return reconcile({ ...state, waiting: undefined }, overrides, state.waiting?.keys() ?? [], context)
@@ -275,7 +281,7 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
 function inheritedOverrides(
   { overrides, announced }: InterfaceState,
   addresses: readonly RankedAddress[],
-): AnswerOverrides {
+): ElectionOverrides {
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides
   return {
@@ -312,7 +318,7 @@ const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
  */
 function reconcile(
   state: InterfaceState,
-  overrides: AnswerOverrides,
+  overrides: ElectionOverrides,
   changed: Iterable<Ip>,
   context: Self,
 ): InterfaceState {

@@ -6,13 +6,18 @@ import { deriveKeys } from "../../protocols/heartbeat/frame.ts"
 import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { Replica } from "../../supervision/desired-state.ts"
+import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Cancel } from "../../supervision/environment.ts"
 import { listRequesters } from "./requesters.ts"
 import { noFrameCounts, FrameTotals } from "./counts.ts"
 import { replyIfHandedOver, addHandOverWaiter, finishInterfaceHandOver } from "./handing-over.ts"
-import { interfaceActor, type InterfaceMessage, type InterfaceReport, type AnnouncementSettings } from "./interface.ts"
+import {
+  interfaceActor,
+  type InterfaceMessage,
+  type InterfaceReport,
+  type InterfaceAnnouncementSettings,
+} from "./interface.ts"
 import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
 import {
   summarizeLinks,
@@ -86,7 +91,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
   start(config, context) {
     const exclude = compileOrThrow("excludeInterfaces", config.excludeInterfaces)
     context.send(context.self, { kind: "scan" })
-    const table: Layer2State["table"] = new Replica()
+    const table: Layer2State["table"] = new DesiredStateReplica()
     return {
       useOf: memoize((link) => decideInterfaceUse(link, exclude).decision),
       resources: new SharedLayer2Resources(context.environment.clock, config.maxPacketsPerSecond),
@@ -196,7 +201,7 @@ function compileOrThrow(field: InterfacePattern, pattern: string | undefined): N
   return result.value
 }
 
-function settingsOf(config: Layer2Config): (name: string) => AnnouncementSettings {
+function settingsOf(config: Layer2Config): (name: string) => InterfaceAnnouncementSettings {
   const promiscuous = compileOrThrow("promiscuousInterfaces", config.promiscuousInterfaces)
   const allMulticast = compileOrThrow("allMulticastInterfaces", config.allMulticastInterfaces)
   const repeat = config.repeatSeconds === undefined ? {} : { repeatMs: config.repeatSeconds * 1000 }

@@ -1,8 +1,8 @@
-import type { AnswerOverrides, LivenessCounts } from "../../cluster/liveness/state.ts"
+import type { ElectionOverrides, LivenessCounts } from "../../cluster/liveness/state.ts"
 import { failureCauses } from "../../protocols/heartbeat/message.ts"
 
 /** The empty set of overrides: no address is taken over or yielded, so the interface follows the election. */
-export const noOverrides: AnswerOverrides = { taken: new Set(), yielded: new Set() }
+export const noOverrides: ElectionOverrides = { taken: new Set(), yielded: new Set() }
 
 /** Returns the sum of two sets of counts. */
 export function sumLivenessCounts(a: LivenessCounts, { takeovers: added, ...b }: LivenessCounts): LivenessCounts {

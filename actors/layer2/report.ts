@@ -1,4 +1,4 @@
-import type { AnswerOverrides } from "../../cluster/liveness/state.ts"
+import type { ElectionOverrides } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
@@ -62,7 +62,7 @@ export function mergeMonitoredNodes(interfaces: Layer2State["monitoredNodes"]): 
 /** Builds the report for subscribers, with all totals or only the changed ones. */
 export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"): Layer2Report {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
-  const all = (which: keyof AnswerOverrides) =>
+  const all = (which: keyof ElectionOverrides) =>
     [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[which] ?? []))].sort()
   const handingOver = all("handingOver")
   const silentLeaders = unreachableAddresses(watchReports)

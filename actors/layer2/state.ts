@@ -1,11 +1,11 @@
 import type { LivenessCounts, MonitoredNodes } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Replica } from "../../supervision/desired-state.ts"
+import type { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
 import type { FrameTotals } from "./counts.ts"
 import type { PendingHandOver } from "./handing-over.ts"
-import type { InterfaceMessage, AnnouncementSettings } from "./interface.ts"
+import type { InterfaceMessage, InterfaceAnnouncementSettings } from "./interface.ts"
 import type {
   Layer2Address,
   Layer2Event,
@@ -30,9 +30,9 @@ export interface ActiveInterface {
 export interface Layer2State {
   readonly useOf: (link: NetworkInterface) => InterfaceProtocols
   readonly resources: SharedLayer2Resources
-  readonly settingsOf: (name: string) => AnnouncementSettings
+  readonly settingsOf: (name: string) => InterfaceAnnouncementSettings
   readonly stopWatching: Cancel | undefined
-  readonly table: Replica<Layer2TableHeader, Ip, Layer2Address>
+  readonly table: DesiredStateReplica<Layer2TableHeader, Ip, Layer2Address>
   /**
    * The addresses that the previous layer 2 thread had taken over. They are kept until the next change of the table.
    */

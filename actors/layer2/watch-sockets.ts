@@ -6,7 +6,7 @@ import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocol
 import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type { NetworkInterface, PacketFilter, PacketPort, PacketSocket } from "../../supervision/environment.ts"
+import type { NetworkInterface, PacketFilter, PacketSocketApi, PacketSocket } from "../../supervision/environment.ts"
 
 export interface LivenessSocketHandlers {
   onClaim(claim: AddressClaim): void
@@ -30,7 +30,7 @@ export class LivenessSockets {
 
   constructor(
     { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
-    packets: PacketPort,
+    packets: PacketSocketApi,
     log: Log,
     handlers: LivenessSocketHandlers,
   ) {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { ReachabilityResult } from "../../cluster/liveness/reachability.ts"
 import { type HeartbeatStatus, SegmentLiveness } from "../../cluster/liveness/segment.ts"
 import type {
-  AnswerOverrides,
+  ElectionOverrides,
   AddressClaim,
   SegmentConfig,
   LivenessEvent,
@@ -41,7 +41,7 @@ export type LivenessOutput =
    * The current take-overs, yields and hand-overs. Sent after each change, and in reply to each `desired` message with
    * its `generation`.
    */
-  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: AnswerOverrides }
+  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: ElectionOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 /** The counters and the state of failure detection on one interface. */
@@ -50,7 +50,7 @@ export interface LivenessCountsReport {
   readonly name: string
   /** The counts since the previous report. */
   readonly counts: LivenessCounts
-  readonly overrides: AnswerOverrides
+  readonly overrides: ElectionOverrides
   readonly reachability: ReachabilityResult
   readonly heartbeats: HeartbeatStatus
   /** The number of invalid frames since the previous report, by reason. */
@@ -75,7 +75,7 @@ export interface LivenessDesiredState {
   /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
   /** The addresses that the interface answered for before this actor started. */
-  readonly adopt: AnswerOverrides
+  readonly adopt: ElectionOverrides
 }
 
 export type LivenessMessage =

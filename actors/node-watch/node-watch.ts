@@ -18,7 +18,7 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
 import type { Layer2Command, MonitoredNodesReport } from "../layer2/messages.ts"
-import { probeKernel } from "./tcp-probe.ts"
+import { probeNodeByTcp } from "./tcp-probe.ts"
 
 export interface NodeWatchConfig {
   readonly nodeName: string
@@ -197,7 +197,7 @@ function sendProbes({ config, nodes, probeRound, answered, portOf, round }: Node
     const ports = probeRound.isThorough ? [known, ...[routine, ...others].filter((port) => port !== known)] : [known]
     for (const address of node.internalIPs)
       for (const port of ports)
-        probeKernel(context.environment.network, { address, port, timeoutMs: nodeProbeTimeoutMs }, () =>
+        probeNodeByTcp(context.environment.network, { address, port, timeoutMs: nodeProbeTimeoutMs }, () =>
           context.send(context.self, { kind: "reply", round, node: name, port }),
         )
     if (!probeRound.isThorough) continue

@@ -7,7 +7,7 @@ export interface TcpProbeTarget {
 }
 
 /** Probes a node with a TCP connection. Calls `onReply` if its kernel accepts or refuses the connection. */
-export function probeKernel(network: Network, target: TcpProbeTarget, onReply: () => void): void {
+export function probeNodeByTcp(network: Network, target: TcpProbeTarget, onReply: () => void): void {
   const connection = network.connectTcp(target, {
     opened() {
       onReply()

@@ -1,5 +1,5 @@
 import type { Peer } from "../../config/snapshot.ts"
-import type { Resync, SavedState, StateUpdate } from "../../supervision/desired-state.ts"
+import type { ResyncRequest, SavedDesiredState, StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdReport, BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpReport, PeerList, PrefixRoutes, SessionReport } from "../session/messages.ts"
@@ -14,19 +14,19 @@ import type { BgpReport, PeerList, PrefixRoutes, SessionReport } from "../sessio
 /** The messages of `/speaker/peers`. */
 export type PeersCommand =
   | RoutesUpdate
-  | Resync
+  | ResyncRequest
   /** The named thread has started or restarted, and needs its full state. */
-  | { readonly kind: "thread-started"; readonly thread: BgpThread }
-  | { readonly kind: "thread-ended"; readonly thread: BgpThread }
+  | { readonly kind: "thread-started"; readonly thread: PeeringThreadName }
+  | { readonly kind: "thread-ended"; readonly thread: PeeringThreadName }
   /** Restores the desired peers and routes from before a restart. They apply until the announcer sends an update. */
-  | { readonly kind: "restore"; readonly saved: SavedState<PeerList, string, PrefixRoutes> }
+  | { readonly kind: "restore"; readonly saved: SavedDesiredState<PeerList, string, PrefixRoutes> }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<PeersStatus> }
   | BgpReport
   | BfdReport
 
 /** A thread that `/speaker` starts on demand for BGP peers. */
-export type BgpThread = "bgp" | "bfd"
+export type PeeringThreadName = "bgp" | "bfd"
 
 /** An update of the routes that this node advertises, by prefix. */
 export interface RoutesUpdate {
@@ -47,7 +47,7 @@ export interface BgpSettings {
 }
 
 /** A message that tells `/speaker` whether the BGP and BFD threads have to run. */
-export interface RequiredBgpThreads {
+export interface RequiredPeeringThreads {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */

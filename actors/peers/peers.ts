@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { DesiredState, Replica, versionCheckMs } from "../../supervision/desired-state.ts"
+import { DesiredState, DesiredStateReplica, versionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
 import type { HistoryCommand } from "../history/messages.ts"
@@ -17,8 +17,15 @@ import {
   selectBfdSessions,
 } from "./bfd-paths.ts"
 import { logPeerChange, diffPeers } from "./changes.ts"
-import type { RoutesUpdate, BgpSettings, BgpThread, RequiredBgpThreads, PeersCommand, PeersStatus } from "./messages.ts"
-import { selectDesiredPeers, type SecretAccess } from "./sessions.ts"
+import type {
+  RoutesUpdate,
+  BgpSettings,
+  PeeringThreadName,
+  RequiredPeeringThreads,
+  PeersCommand,
+  PeersStatus,
+} from "./messages.ts"
+import { selectDesiredPeers, type PasswordSecretReader } from "./sessions.ts"
 import { summarizeSessionStates, type SessionStates, buildSessionStates } from "./session-states.ts"
 
 export interface PeersConfig {
@@ -32,16 +39,16 @@ export interface PeersConfig {
   /**
    * The actor that starts and stops the BGP and BFD threads, and keeps the desired state across restarts of this actor.
    */
-  readonly stateHolder: ActorRef<RequiredBgpThreads | PeersUpdate>
-  readonly secrets?: SecretAccess
+  readonly stateHolder: ActorRef<RequiredPeeringThreads | PeersUpdate>
+  readonly secrets?: PasswordSecretReader
 }
 
 type Message = PeersCommand | { readonly kind: "write-session-states" | "check-versions" }
 
 interface PeersState {
   readonly config: PeersConfig
-  readonly running: ReadonlySet<BgpThread>
-  readonly advertised: Replica<BgpSettings, string, PrefixRoutes>
+  readonly running: ReadonlySet<PeeringThreadName>
+  readonly advertised: DesiredStateReplica<BgpSettings, string, PrefixRoutes>
   /** The desired state of the BGP thread. */
   readonly desired: DesiredState<PeerList, string, PrefixRoutes>
   /**
@@ -65,11 +72,11 @@ interface PeersState {
 export const peersActor: Actor<PeersConfig, PeersState, Message> = {
   kind: "peers",
   start(config, context) {
-    context.timers.every("check-versions", versionCheckMs, { kind: "check-versions" })
+    context.timers.every("check-versions", versionCheckIntervalMs, { kind: "check-versions" })
     return {
       config,
       running: new Set(),
-      advertised: new Replica(),
+      advertised: new DesiredStateReplica(),
       desired: new DesiredState(context.self, "peers"),
       watched: undefined,
       found: new Map(),
@@ -192,7 +199,7 @@ function publishBfdStates(state: PeersState, context: Context<Message>): PeersSt
 }
 
 /** Sends a started or restarted thread its full state. */
-function onThreadStarted(state: PeersState, thread: BgpThread, context: Context<Message>): PeersState {
+function onThreadStarted(state: PeersState, thread: PeeringThreadName, context: Context<Message>): PeersState {
   const { config, paths, watched } = state
   if (thread === "bfd") {
     context.send(config.bfd, { kind: "subscribe", subscriber: context.self })

@@ -11,13 +11,13 @@ import { deriveRouterId } from "./router-id.ts"
  * - `backend`: the BGP backend, which gets the Secret's name.
  * - `backend-only`: the backend, and the Secrets are not in this namespace.
  */
-export type SecretAccess = "speaker" | "backend" | "backend-only"
+export type PasswordSecretReader = "speaker" | "backend" | "backend-only"
 
 /** Returns the peers that select this node, with their session settings. */
 export function selectDesiredPeers(
   { peers, labels, drained }: Pick<BgpSettings, "peers" | "labels" | "drained">,
   nodeName: string,
-  secrets: SecretAccess = "speaker",
+  secrets: PasswordSecretReader = "speaker",
 ): PeerList {
   return (
     peers

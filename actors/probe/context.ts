@@ -6,7 +6,7 @@ import type {
   Observations,
   ProbeName,
 } from "../../diagnosis/observations.ts"
-import type { HostPort, NetworkError, NetworkInterface, Environment } from "../../supervision/environment.ts"
+import type { HostNetworkReader, NetworkError, NetworkInterface, Environment } from "../../supervision/environment.ts"
 import { decideInterfaceUse, type NamePattern } from "../layer2/selection.ts"
 import type { ProbeSubject } from "./messages.ts"
 import type { ProbeRateLimiter } from "./request-budget.ts"
@@ -14,7 +14,7 @@ import type { ProbeRateLimiter } from "./request-budget.ts"
 /** The input that every probe of `troupe diagnose` gets. */
 export interface ProbeContext {
   readonly environment: Environment
-  readonly host: HostPort
+  readonly host: HostNetworkReader
   readonly budget: ProbeRateLimiter
   readonly subject: ProbeSubject
   readonly links: readonly ProbeLink[]

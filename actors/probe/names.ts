@@ -1,7 +1,7 @@
 import type { ObservationByProbe, NeighborExchange, Observations } from "../../diagnosis/observations.ts"
 
 /** Adds the node name to each ARP or NDP reply. `nodeOf` returns undefined for a MAC outside the cluster. */
-export function addNodeNames(
+export function addNodeNamesToReplies(
   answers: Observations["answers"],
   nodeOf: (mac: string) => string | undefined,
 ): Observations["answers"] {

@@ -9,7 +9,7 @@ import type { PeersCommand, PeersStatus } from "../peers/messages.ts"
 import { readArrivedRequests } from "./arrivals.ts"
 import { failAllProbes } from "./context.ts"
 import type { ArrivalProbeName, ObserverRequest, ObserverProbeName, ProbeCommand, ObserverReply } from "./messages.ts"
-import { addNodeNames } from "./names.ts"
+import { addNodeNamesToReplies } from "./names.ts"
 import { buildProbeSubject } from "./subject.ts"
 
 export interface ProbeConfig {
@@ -109,7 +109,7 @@ async function runProbes(
   const nodes = new Map(
     [...details.members.values()].flatMap(({ name, nodeMeta }) => nodeMeta?.macs.map((mac) => [mac, name]) ?? []),
   )
-  return addNodeNames(answers, (mac) => nodes.get(mac))
+  return addNodeNamesToReplies(answers, (mac) => nodes.get(mac))
 }
 
 async function observe(

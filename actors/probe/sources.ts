@@ -10,7 +10,7 @@ const martians = ["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3"].flatMap((text) => p
  * Returns an address for which `prefix` is the longest match among `all`, and that is not in `own`. Returns undefined
  * if there is none.
  */
-export function pickSampleAddress(
+export function pickAddressInPrefix(
   prefix: Prefix,
   all: readonly Prefix[],
   own: ReadonlySet<string> = new Set(),
@@ -31,7 +31,7 @@ export function pickSampleAddress(
 }
 
 /** Removes each prefix whose reverse path result equals that of the enclosing prefix. The longest prefix comes first. */
-export function aggregateSources(sources: readonly SourceRoute[]): readonly SourceRoute[] {
+export function aggregateSourceRoutes(sources: readonly SourceRoute[]): readonly SourceRoute[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]

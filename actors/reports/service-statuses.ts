@@ -3,7 +3,7 @@ import { NameIndex, setOrDelete, takeSetValues } from "../../common/collections.
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
-import { Replica } from "../../supervision/desired-state.ts"
+import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
 import type { ReportedService, ServicesUpdateHeader, ServicesUpdate } from "./messages.ts"
 
@@ -12,8 +12,8 @@ type Sender = Pick<Context<never>, "send">
 
 /** Replicates the Services and routes of this node, and derives ServiceL2Status and ServiceBGPStatus from them. */
 export class ServiceStatuses {
-  readonly #services = new Replica<ServicesUpdateHeader, ServiceKey, ReportedService>()
-  readonly #routes = new Replica<PeerList, string, PrefixRoutes>()
+  readonly #services = new DesiredStateReplica<ServicesUpdateHeader, ServiceKey, ReportedService>()
+  readonly #routes = new DesiredStateReplica<PeerList, string, PrefixRoutes>()
   readonly #byAddress = new NameIndex<string>()
   readonly #byPrefix = new NameIndex<string>()
   readonly #dirty = new Set<ServiceKey>()

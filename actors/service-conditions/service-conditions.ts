@@ -10,8 +10,8 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import { type ApiMessage, apiActor } from "../api.ts"
 import {
   splitBrainCondition,
-  type ConditionClaim,
-  type ConditionKind,
+  type SpeakerFinding,
+  type ServiceConditionDefinition,
   decideCondition,
   reachableCondition,
 } from "../../decisions/service-conditions.ts"
@@ -134,7 +134,7 @@ function reconcile(state: ServiceConditionsState, context: Context<Message>): vo
 
 /** Records an Event for each Service that newly has the condition. */
 function recordEvents(
-  { type, status, event }: ConditionKind,
+  { type, status, event }: ServiceConditionDefinition,
   { services, api }: ServiceConditionsState,
   wanted: DesiredServiceConditions["services"],
   before: DesiredServiceConditions["services"],
@@ -151,7 +151,7 @@ function recordEvents(
 }
 
 function conditionsFor(
-  kind: ConditionKind,
+  kind: ServiceConditionDefinition,
   { services }: ServiceConditionsState,
   unexpired: readonly ReceivedReport[],
 ): DesiredServiceConditions["services"] {
@@ -164,7 +164,7 @@ function conditionsFor(
     const known = services.get(key)
     const reported = claims.get(key) ?? []
     const uid = known?.uid ?? reported[0]?.uid
-    const matching: readonly ConditionClaim[] = reported.filter((claim) => claim.uid === uid)
+    const matching: readonly SpeakerFinding[] = reported.filter((claim) => claim.uid === uid)
     const condition = decideCondition(kind, known?.conditions[kind.type], matching)
     if (uid !== undefined && condition !== undefined) wanted.set(key, { uid, condition })
   }

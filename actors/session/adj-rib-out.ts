@@ -5,7 +5,7 @@ import {
   type RibOutUpdate,
   buildUpdates,
   type RefusedRoute,
-  type RouteContext,
+  type RibOutContext,
   type RibBaseline,
 } from "../../protocols/bgp/rib-out.ts"
 import { refreshPendingKey } from "../../protocols/bgp/rib-view.ts"
@@ -16,7 +16,7 @@ import type { RouteGroup } from "./messages.ts"
 
 /** Routes sent to this peer, and pending UPDATEs (RFC 4271 §3.2). Exists while the session is established. */
 export interface AdjRibOut {
-  readonly context: RouteContext
+  readonly context: RibOutContext
   /**
    * The key of the path attributes with which each prefix was sent. Mutated in place, because copying it for each
    * UPDATE would dominate the cost.
@@ -48,7 +48,7 @@ export interface UpdateBatchResult {
 /** The number of UPDATEs in a batch, about 250 KB. Other sessions of the thread run between batches. */
 const updatesPerBatch = 64
 
-export const createAdjRibOut = (context: RouteContext, endOfRibDue: readonly Family[]): AdjRibOut => ({
+export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly Family[]): AdjRibOut => ({
   context,
   sent: new Map(),
   pending: undefined,

@@ -1,4 +1,4 @@
-import type { PeerImport } from "../../config/snapshot.ts"
+import type { PeerImportSettings } from "../../config/snapshot.ts"
 import { ceaseSubcode, errorCode } from "../../protocols/bgp/iana.ts"
 import { afiSafiOf } from "../../protocols/bgp/family.ts"
 import { parsePrefixRange } from "../../protocols/bgp/import-filter.ts"
@@ -19,7 +19,7 @@ import type { ImportReport, SessionSettings } from "./messages.ts"
 
 /** The Adj-RIB-In of a peer, with its import policy. Exists while the session is established. */
 export interface RouteImportState {
-  readonly settings: PeerImport
+  readonly settings: PeerImportSettings
   readonly policy: ImportPolicy
   readonly context: ImportContext
   /** The imported routes. Mutated in place. */
@@ -81,7 +81,7 @@ export function buildMaxPrefixesNotification(family: Family, maximum: number): N
 }
 
 export const buildImportReport = (
-  { maximum }: PeerImport,
+  { maximum }: PeerImportSettings,
   importing: RouteImportState | undefined,
   rejected: RejectionCounts,
 ): ImportReport => ({

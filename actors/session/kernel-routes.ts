@@ -4,7 +4,7 @@ import { err, ok } from "../../common/result.ts"
 import { isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { KernelRoute, KernelRule, RoutingChange, RoutingPort } from "../../supervision/environment.ts"
+import type { KernelRoute, KernelRule, RoutingChange, KernelRoutingApi } from "../../supervision/environment.ts"
 import {
   type PolicyRoutingSources,
   diffKernelState,
@@ -157,7 +157,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
 }
 
 /** Returns a resolver that caches each next hop. */
-function createResolver(routing: RoutingPort): NextHopResolver {
+function createResolver(routing: KernelRoutingApi): NextHopResolver {
   const known = new Map<string, ReturnType<NextHopResolver>>()
   return (nextHop, device) => {
     const linkLocal = isIpv6LinkLocal(nextHop)

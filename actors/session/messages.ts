@@ -1,4 +1,4 @@
-import type { PeerForFrr, PeerSession } from "../../config/snapshot.ts"
+import type { FrrPeerSettings, PeerSession } from "../../config/snapshot.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 import type { ImportRejection } from "../../protocols/bgp/rib-in.ts"
 import type { Family } from "../../protocols/ip.ts"
@@ -50,7 +50,7 @@ export interface DesiredPeer {
    */
   readonly drained?: true
   /** Additional settings for the FRR backends. */
-  readonly frr?: PeerForFrr
+  readonly frr?: FrrPeerSettings
 }
 
 /** BFD state by peer name. */

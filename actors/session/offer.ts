@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { SessionOffer } from "../../protocols/bgp/session.ts"
+import type { SessionCapabilityOffer } from "../../protocols/bgp/session.ts"
 import { type Family, getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { SessionSettings } from "./messages.ts"
 
@@ -14,7 +14,7 @@ export const listSessionFamilies = (settings: SessionSettings): readonly Family[
   settings.families ?? [transportOf(settings)]
 
 /** Returns the capabilities for the OPEN to this peer. */
-export function selectCapabilities(settings: SessionSettings): SessionOffer {
+export function selectCapabilities(settings: SessionSettings): SessionCapabilityOffer {
   const families = listSessionFamilies(settings)
   const { gracefulRestart } = settings
   return omitUndefined({

@@ -7,7 +7,7 @@ import type { BfdPathState } from "./messages.ts"
  * Converts a BFD state change to BGP events (RFC 5882 §4.3). BGP does not wait for BFD, because the peer may not run
  * it.
  */
-export function toSessionEvents(
+export function bfdChangeToBgpEvents(
   before: BfdPathState | undefined,
   now: BfdPathState,
   session: Session | undefined,

@@ -9,7 +9,7 @@ import { logStateChange, logRefusedRoutes, logUnsentRoutes } from "./log.ts"
 import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
 import { listCapabilities, extractLastNotification } from "./report.ts"
 import { needsInterfaceAddress, shouldReplaceNextHop } from "./next-hops.ts"
-import { buildRouteContext } from "./routes.ts"
+import { buildRibOutContext } from "./routes.ts"
 
 /** Passes an event to the state machine and performs its effects, without collision handling. */
 export function stepSession(state: PeerState, event: Event, context: PeerContext): PeerState {
@@ -133,7 +133,7 @@ function establish(state: PeerState, context: PeerContext): PeerState {
   if (local === undefined || negotiated === undefined || desired === undefined) return state
   const { cause: _, ...rest } = state
   const { interfaceAddresses = [] } = connection ?? {}
-  const routeContext = buildRouteContext(desired.session, { local, interfaceAddresses }, negotiated)
+  const routeContext = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
   if (needsInterfaceAddress(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
@@ -153,7 +153,7 @@ export function recheckNextHops(state: PeerState, context: PeerContext): PeerSta
   const { local, interfaceAddresses } = connection
   if (local === undefined || negotiated === undefined) return state
   context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
-  const next = buildRouteContext(desired.session, { local, interfaceAddresses }, negotiated)
+  const next = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
   const { nextHops } = ribOut.context
   const better = negotiated.families.filter((family) =>
     shouldReplaceNextHop(next.nextHops[family], nextHops[family], interfaceAddresses),

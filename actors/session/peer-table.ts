@@ -1,5 +1,5 @@
 import type { Context } from "../../supervision/actor.ts"
-import { Replica } from "../../supervision/desired-state.ts"
+import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { DesiredPeer, PeerList, PeersUpdate, PrefixRoutes, RouteGroup } from "./messages.ts"
 import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 
@@ -11,7 +11,7 @@ const maxPatchedPrefixes = 256
 
 /** Turns updates by prefix into the desired routes of each peer. */
 export class PeerTable {
-  readonly #replica = new Replica<PeerList, string, PrefixRoutes>()
+  readonly #replica = new DesiredStateReplica<PeerList, string, PrefixRoutes>()
   #peers: readonly DesiredPeer[] = []
 
   /**

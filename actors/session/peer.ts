@@ -7,7 +7,7 @@ import type { Actor } from "../../supervision/actor.ts"
 import { createMessageCounters } from "./counters.ts"
 import type { DesiredPeer } from "./messages.ts"
 import { selectCapabilities } from "./offer.ts"
-import { toSessionEvents } from "./path.ts"
+import { bfdChangeToBgpEvents } from "./path.ts"
 import { advertiseRoutes, recheckNextHops, handleRouteRefresh, flushUpdates } from "./peer-effects.ts"
 import { requestRouteRefresh, publishImportedRoutes } from "./peer-imports.ts"
 import { getConnection, type PeerConfig, type PeerContext, type PeerMessage, type PeerState } from "./peer-state.ts"
@@ -55,7 +55,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "close-for-restart":
       return notifyIfClosed(dispatchEvent({ ...state, isClosing: true }, { kind: "stop" }, context), context)
     case "path":
-      return toSessionEvents(state.path, message.path, state.session).reduce<PeerState>(
+      return bfdChangeToBgpEvents(state.path, message.path, state.session).reduce<PeerState>(
         (next, event) => dispatchEvent(next, event, context),
         { ...state, path: message.path },
       )

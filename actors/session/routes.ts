@@ -1,6 +1,6 @@
 import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
 import { maxExtendedMessageLength, maxMessageLength } from "../../protocols/bgp/packet.ts"
-import type { RouteContext } from "../../protocols/bgp/rib-out.ts"
+import type { RibOutContext } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { RouteGroup, SessionSettings } from "./messages.ts"
 import { selectNextHops } from "./next-hops.ts"
@@ -12,11 +12,11 @@ interface Ends {
 }
 
 /** Returns the session parameters that are needed to encode UPDATEs. */
-export const buildRouteContext = (
+export const buildRibOutContext = (
   settings: SessionSettings,
   { local, interfaceAddresses }: Ends,
   negotiated: NegotiatedParameters,
-): RouteContext => ({
+): RibOutContext => ({
   myASN: settings.myASN,
   peerASN: negotiated.peerASN,
   fourOctet: negotiated.fourOctet,

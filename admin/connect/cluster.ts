@@ -9,7 +9,7 @@ import {
   listRunningLabs,
 } from "./local-labs.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
+import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
 import { UserError } from "../../common/user-error.ts"
 
 /** The flags that select a cluster. */
@@ -45,7 +45,7 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
     const others = running.length === 0 ? "No lab is running." : `Available: ${running.join(", ")}.`
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
-  const defaultFiles = kubeconfig === undefined ? findDefaultConfig() : [kubeconfig]
+  const defaultFiles = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   if (defaultFiles === undefined && context === undefined) {
     const running = listRunningLabs()
     if (running.length > 1)

@@ -3,7 +3,7 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { podCollection } from "../../kubernetes/client/collections.ts"
 import { requestDebugToken } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
-import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
+import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
 import { getDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
 import { type DaemonPod, selectDaemonPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -64,13 +64,13 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundD
 
 /** Returns true if there is no cluster or lab to connect to, or the command runs in a Pod. */
 function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, place: ClusterSelection): boolean {
-  const defaultFiles = findDefaultConfig()
+  const defaultFiles = findDefaultKubeconfig()
   const isNamed = [kubeconfig, context, lab, place.kubeconfig, place.lab].some((option) => option !== undefined)
   return !isNamed && (defaultFiles === undefined || defaultFiles === "pod")
 }
 
 /** Returns true if the options select all daemons of a cluster or lab, and not a single one. */
-export const isWholeCluster = async (options: DaemonOptions): Promise<boolean> =>
+export const selectsAllDaemons = async (options: DaemonOptions): Promise<boolean> =>
   (options.socket ?? options.address ?? options.node) === undefined &&
   !isLocalSpeaker(options, await selectCluster(options))
 

@@ -1,6 +1,6 @@
 import { UserError } from "../../common/user-error.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { daemonSets, podCollection } from "../../kubernetes/client/collections.ts"
+import { daemonSetCollection, podCollection } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, withCluster } from "./cluster.ts"
@@ -40,7 +40,7 @@ async function speakerNamespaces(cluster: Cluster): Promise<readonly string[]> {
   const { namespace: current } = cluster
   const signal = AbortSignal.timeout(timeoutMs)
   const limited: Pick<Cluster, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
-  let listed = await listCollection(limited, daemonSets)
+  let listed = await listCollection(limited, daemonSetCollection)
   // A user without cluster-wide rights may still read the namespace of the context.
   if ("failure" in listed && current !== undefined) listed = await listCollection(limited, podCollection(current, ""))
   if ("failure" in listed) return []

@@ -1,14 +1,14 @@
 import { setMaxListeners } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { combineAttempts, isSettled } from "../../diagnosis/attempts.ts"
+import { combineAttempts, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../diagnosis/diagnose.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
-import { gatherCluster } from "./gather.ts"
+import { gatherClusterState } from "./gather.ts"
 import { buildDiagnosisIndex } from "./diagnosis-index.ts"
 import { SpeakerProber } from "./prober.ts"
 
@@ -58,7 +58,7 @@ export async function diagnoseServices(
     const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
     let pending: Set<ServiceKey> | undefined
     do {
-      const gathered = await gatherCluster(cluster, place, { installNamespace, lbClass, client, service })
+      const gathered = await gatherClusterState(cluster, place, { installNamespace, lbClass, client, service })
       const knowledge = buildDiagnosisIndex(gathered)
       if (namespace !== undefined && !knowledge.hasNamespace(namespace))
         throw new UserError(`there is no namespace ${namespace}`)
@@ -78,7 +78,7 @@ export async function diagnoseServices(
             : diagnose({ ...known, network: { kind: "skipped", reasons: skipped } })
         const all = [...earlier, { ...found, warnings: [...found.warnings, ...gathered.unread] }]
         attempts.set(key, all)
-        if (skipped !== undefined || isSettled(all)) keys.delete(key)
+        if (skipped !== undefined || isDiagnosisConclusive(all)) keys.delete(key)
         request.onProgress?.(attempts.size - keys.size, attempts.size)
       })
       await Promise.all(tests)

@@ -30,7 +30,7 @@ import { collectLiveState } from "../planning/live-state.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listLostMembers } from "../status/checks.ts"
-import { findGossipCuts, withObservedLeader } from "./speaker-views.ts"
+import { findGossipPartitions, withObservedLeader } from "./speaker-views.ts"
 import { findDisruptions } from "./disruptions.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
@@ -88,7 +88,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     speakers: [...statuses.map(({ node }) => node), ...silent.keys()].sort(),
     silentSpeakers: silent,
     lostMembers: new Map(statuses.map((status) => [status.node, listLostMembers(status)])),
-    gossipCuts: findGossipCuts(statuses),
+    gossipCuts: findGossipPartitions(statuses),
   }
 
   function allocated(service: ServiceFacts): Allocated {

@@ -19,7 +19,7 @@ import type { ClusterState } from "./diagnosis-index.ts"
 /** Number of speakers that are queried for all their decisions. The decisions of the others are computed locally. */
 const maxFullStatuses = 8
 
-export interface GatherRequest {
+export interface GatherClusterOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly lbClass?: string | undefined
@@ -29,7 +29,7 @@ export interface GatherRequest {
 }
 
 /** The state of a cluster, with the speakers that can run probes and the sources that could not be read. */
-export interface GatheredCluster extends ClusterState {
+export interface GatheredClusterState extends ClusterState {
   readonly speakers: readonly Daemon[]
   /** Describes each daemon whose Pod is not running. */
   readonly missing: readonly string[]
@@ -43,11 +43,11 @@ export interface GatheredCluster extends ClusterState {
  * Reads the cluster's objects, the status of every speaker, and the recent history of every daemon.
  * @throws {UserError} if essential objects cannot be listed.
  */
-export async function gatherCluster(
+export async function gatherClusterState(
   cluster: Cluster,
   place: ClusterSelection,
-  { installNamespace, lbClass, client, service }: GatherRequest,
-): Promise<GatheredCluster> {
+  { installNamespace, lbClass, client, service }: GatherClusterOptions,
+): Promise<GatheredClusterState> {
   const [listed, found, misplaced] = await Promise.all([
     listClusterObjects(cluster, installNamespace, "everything", listStatusCollections(installNamespace)),
     findDaemons(cluster, place, { troupeNamespace: installNamespace }).catch(noDaemons),

@@ -10,7 +10,7 @@ const aliveMembersOf = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string" ? [] : gossip.speakers
 
 /** Finds the pairs of responding speakers of which at least one does not see the other alive in gossip. */
-export function findGossipCuts(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipCuts"] {
+export function findGossipPartitions(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipCuts"] {
   const views = statuses
     .filter(({ gossip }) => typeof gossip !== "string")
     .map((status) => ({ node: status.node, alive: new Set(aliveMembersOf(status)) }))

@@ -1,6 +1,6 @@
 import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
 import { summarizeChecks } from "../../diagnosis/summary.ts"
-import { formatList, pluralize, toSentence, deduplicate, conjugate } from "../../diagnosis/text.ts"
+import { formatList, pluralize, toSentence, deduplicate, selectSingularOrPlural } from "../../diagnosis/text.ts"
 import { wrapText } from "../status/table.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
@@ -68,7 +68,7 @@ export function describeDiagnoses(all: readonly Diagnosis[], width: number, verb
       ]
   const counts = (
     [
-      [works, conjugate(works, "works", "work")],
+      [works, selectSingularOrPlural(works, "works", "work")],
       [broken, "broken"],
       [unknown, "not fully tested"],
       [unmanaged, "not managed by Troupe"],

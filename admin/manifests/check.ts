@@ -47,14 +47,14 @@ export interface ManifestCheckOptions {
 }
 
 /** An object with its source location. Objects from the cluster have no file. */
-export type LocatedObject = Omit<Manifest, "file"> & { readonly file?: string }
+export type ObjectWithSource = Omit<Manifest, "file"> & { readonly file?: string }
 
 /**
  * Validates each object as the API server would, and the whole configuration as the daemons would. The report includes
  * the parse errors.
  */
 export function checkManifests(
-  manifests: readonly LocatedObject[],
+  manifests: readonly ObjectWithSource[],
   errors: ParsedManifests["errors"],
   { mode, installNamespace, complete, unrendered = [] }: ManifestCheckOptions,
 ): ManifestReport {
@@ -65,7 +65,7 @@ export function checkManifests(
       ...errors.map((error): ManifestFinding => ({ severity: "error", ...error })),
     )
   const isPartial = unrendered.length > 0
-  const known = new Map<string, LocatedObject>()
+  const known = new Map<string, ObjectWithSource>()
   for (const manifest of manifests) {
     const id = getObjectId(manifest.object, installNamespace)
     const { errors, warnings, isReadable: readable } = checkObject(manifest.object)
@@ -128,7 +128,7 @@ export function checkManifests(
 
 function ofConfiguration(
   error: ValidationError,
-  at: (id: ObjectId) => LocatedObject | undefined,
+  at: (id: ObjectId) => ObjectWithSource | undefined,
   installNamespace: string,
   complete: boolean,
 ): ManifestFinding {
@@ -178,7 +178,7 @@ const specPath = (field: string | undefined): string =>
 
 function finding(
   severity: ManifestFinding["severity"],
-  manifest: LocatedObject | undefined,
+  manifest: ObjectWithSource | undefined,
   installNamespace: string,
   field: string,
   text: string,
@@ -199,13 +199,13 @@ function finding(
   })
 }
 
-function isOldConfiguration({ object }: LocatedObject): boolean {
+function isOldConfiguration({ object }: ObjectWithSource): boolean {
   const config = asString(getObjectAt(object, "data")["config"])
   return object["kind"] === "ConfigMap" && /^[ \t]*address-pools:/m.test(config)
 }
 
 /** Returns true for a non-empty ConfigMap `bgpextras`, which only FRR mode reads. */
-function isBgpExtras({ object }: LocatedObject, installNamespace: string): boolean {
+function isBgpExtras({ object }: ObjectWithSource, installNamespace: string): boolean {
   const { kind, namespace, name } = getObjectId(object, installNamespace)
   if (kind !== "ConfigMap" || name !== "bgpextras" || namespace !== installNamespace) return false
   return asString(getObjectAt(object, "data")["extras"]).trim() !== ""

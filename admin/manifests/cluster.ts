@@ -46,7 +46,7 @@ export const readCluster = (
   withCluster(options, (cluster) => listClusterObjects(cluster, installNamespace, parts, more))
 
 /** Returns the essential and the optional collections that decisions depend on. */
-export function selectCollections(installNamespace: string, parts: "everything" | "configuration") {
+export function listCollectionsToRead(installNamespace: string, parts: "everything" | "configuration") {
   const resources = Object.values(configurationCollections(installNamespace))
   return parts === "everything"
     ? {
@@ -66,7 +66,7 @@ export async function listClusterObjects(
   parts: "everything" | "configuration",
   more: readonly Collection[] = [],
 ): Promise<ClusterObjects> {
-  const { essential, useful: optional } = selectCollections(installNamespace, parts)
+  const { essential, useful: optional } = listCollectionsToRead(installNamespace, parts)
   const useful = [...optional, ...more]
   const all = (collections: readonly Collection[]) =>
     Promise.all(collections.map((one) => listCollection(cluster, one)))

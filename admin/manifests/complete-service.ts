@@ -9,14 +9,14 @@ import {
 import type { ObjectSet } from "./objects.ts"
 
 /** The IP families of a cluster, primary first. */
-export type ClusterFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | "IPv6", "IPv4" | "IPv6"]
+export type ClusterIpFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | "IPv6", "IPv4" | "IPv6"]
 
 /**
  * Infers the cluster's IP families, primary first, from ServiceCIDRs, Pod CIDRs and cluster IPs. `certain` is false if
  * single-stack is only assumed.
  */
 export function inferClusterFamilies(objects: ObjectSet): {
-  readonly families: ClusterFamilies
+  readonly families: ClusterIpFamilies
   readonly certain: boolean
 } {
   const all = [...objects.values()]
@@ -47,7 +47,11 @@ const placeholder = { IPv4: "0.0.0.0", IPv6: "::" } as const
  * Applies the API server's defaults that affect a Service's addresses, and clears the load balancer status of other
  * types. Omitted IP families are taken from `before`.
  */
-export function applyServiceDefaults(service: JsonObject, families: ClusterFamilies, before?: JsonObject): JsonObject {
+export function applyServiceDefaults(
+  service: JsonObject,
+  families: ClusterIpFamilies,
+  before?: JsonObject,
+): JsonObject {
   const { ipFamilyPolicy, ipFamilies: familiesBefore } = getObjectAt(before, "spec")
   const spec = { ipFamilyPolicy, ipFamilies: familiesBefore, ...getObjectAt(service, "spec") } as JsonObject
   const type = asString(spec["type"]) || "ClusterIP"

@@ -12,7 +12,7 @@ import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
-import type { Snapshot } from "../../config/snapshot.ts"
+import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterFacts } from "../manifests/facts.ts"
@@ -20,11 +20,11 @@ import type { LiveSpeakerState } from "./live-state.ts"
 
 /** The configuration that each node's speaker is expected to use. */
 export interface ActiveConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
-  readonly snapshots: ReadonlyMap<string, Snapshot>
+  readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
   /** Returns the other Services that share an address, and therefore a layer 2 election, with a Service. */
   readonly sharersOf: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
   /** The configuration without node filtering. Absent if none is valid. */
-  readonly clusterWide?: Snapshot
+  readonly clusterWide?: ConfigurationSnapshot
   /** Errors in the latest resources, for all nodes. */
   readonly errors: readonly ValidationError[]
   /** Invalid objects that the snapshots omit, as `Kind name`. Absent if there are none. */
@@ -40,7 +40,7 @@ export function compileActiveConfiguration(
   namespace: string,
   before?: ActiveConfiguration,
 ): ActiveConfiguration {
-  const snapshots = new Map<string, Snapshot>()
+  const snapshots = new Map<string, ConfigurationSnapshot>()
   const { peers, bgpAdvertisements } = facts.configuration
   const differs = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
   const everywhere = compileConfiguration(facts.configuration, { namespace })
@@ -137,7 +137,7 @@ export function predictAnnouncements(
     decideService(service, endpoints, on, {
       shared: on.speakers === "unknown" ? undefined : buildSharedAddress(group, on),
     })
-  const decideOn = (nodeName: string, snapshot: Snapshot, elect: boolean) =>
+  const decideOn = (nodeName: string, snapshot: ConfigurationSnapshot, elect: boolean) =>
     speakerContext.live?.verdict(nodeName, service.key) ??
     decide(view(nodeName, snapshot, speakerContext, elect, ignoresExcludeLabel))
   for (const node of speakers) {
@@ -182,7 +182,7 @@ export const findLeader = (reasons: readonly Layer2Reason[]): string | undefined
 
 function view(
   nodeName: string,
-  snapshot: Snapshot,
+  snapshot: ConfigurationSnapshot,
   speakerContext: SpeakerContext,
   elect: boolean,
   ignoreExcludeLoadBalancer: boolean,
@@ -200,7 +200,7 @@ function view(
 }
 
 /** Returns the names of the BGPPeers that select the node. */
-const peersFor = (snapshot: Snapshot, node: NodeFacts | undefined): readonly string[] =>
+const peersFor = (snapshot: ConfigurationSnapshot, node: NodeFacts | undefined): readonly string[] =>
   snapshot.peers
     .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, node?.labels ?? {}))
     .map(({ name }) => name)

@@ -31,7 +31,7 @@ import { predictAnnouncements, type ActiveConfiguration, compileActiveConfigurat
 import type { LiveSpeakerState } from "./live-state.ts"
 
 /** The result of `troupe explain` for one Service. */
-export interface Explanation {
+export interface ServiceExplanation {
   readonly service: ServiceKey
   readonly addresses: readonly string[]
   /** The pool in the Service's annotation. */
@@ -80,14 +80,17 @@ export interface ExplainOptions {
 }
 
 /** Explains a Service's addresses and announcements. Returns undefined if the Service does not exist. */
-export const explainService = (objects: ObjectSet, key: ServiceKey, options: ExplainOptions): Explanation | undefined =>
-  createExplainer(objects, options)(key)
+export const explainService = (
+  objects: ObjectSet,
+  key: ServiceKey,
+  options: ExplainOptions,
+): ServiceExplanation | undefined => createExplainer(objects, options)(key)
 
 /** Returns a function like `explainService` that shares the cluster-wide work between calls. */
 export function createExplainer(
   objects: ObjectSet,
   options: ExplainOptions,
-): (key: ServiceKey) => Explanation | undefined {
+): (key: ServiceKey) => ServiceExplanation | undefined {
   const facts = buildClusterFacts(objects, options.installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(facts.services.values(), facts.configuration)
@@ -111,7 +114,7 @@ function explainOne(
   service: ServiceFacts,
   { facts, allocation, errors, active, reported }: ExplainContext,
   options: ExplainOptions,
-): Explanation {
+): ServiceExplanation {
   const { key } = service
   const addresses = service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
   const pool = service.annotations[poolAnnotation]
@@ -168,7 +171,7 @@ function explainAllocation(
   service: ServiceFacts,
   allocation: AllocationSimulator,
   { loadBalancerClass }: ExplainOptions,
-): Explanation["allocation"] {
+): ServiceExplanation["allocation"] {
   const { pools } = allocation
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass) {
     const serviceClass = service.loadBalancerClass ?? "none"
@@ -231,7 +234,7 @@ function explainAnnouncements(
   active: ActiveConfiguration,
   reported: ReportedStatus,
   { loadBalancerClass, live }: ExplainOptions,
-): Explanation["announcements"] {
+): ServiceExplanation["announcements"] {
   const { nodes, speakers, endpoints } = facts
   const { layer2, bgp, verdicts } = predictAnnouncements(
     service,

@@ -7,7 +7,7 @@ import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { applyManifest, isSameObject } from "../manifests/apply.ts"
 import { checkNamespace, checkObject } from "../manifests/check-object.ts"
-import { type ClusterFamilies, applyServiceDefaults, inferClusterFamilies } from "../manifests/complete-service.ts"
+import { type ClusterIpFamilies, applyServiceDefaults, inferClusterFamilies } from "../manifests/complete-service.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectSet } from "../manifests/objects.ts"
 import type { Manifest } from "../manifests/parse.ts"
@@ -185,7 +185,7 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
   return { objects, steps, changes, errors, notes, configurationAfter }
 }
 
-const completed = (object: JsonObject, families: ClusterFamilies, before?: JsonObject): JsonObject =>
+const completed = (object: JsonObject, families: ClusterIpFamilies, before?: JsonObject): JsonObject =>
   object["kind"] === "Service" ? applyServiceDefaults(object, families, before) : object
 
 /** Applies a Service manifest to the simulation and preserves the simulated status. */

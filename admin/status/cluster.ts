@@ -1,8 +1,8 @@
 import { diagnose } from "../../diagnosis/diagnose.ts"
 import type { CheckOutcome } from "../../diagnosis/summary.ts"
-import { describeGossipCuts } from "../../diagnosis/warnings.ts"
+import { describeGossipPartitions } from "../../diagnosis/warnings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
-import type { GatheredCluster } from "../diagnose/gather.ts"
+import type { GatheredClusterState } from "../diagnose/gather.ts"
 import { buildDiagnosisIndex } from "../diagnose/diagnosis-index.ts"
 import { formatFailureLines } from "../diagnose/text.ts"
 import { checkSpeakers } from "./checks.ts"
@@ -14,7 +14,7 @@ const controllerChecks = {
 } as const
 
 /** Checks the state of the Services, the configuration, the controller and the speakers. `scope` names them for the summary. */
-export function checkCluster(gathered: GatheredCluster): {
+export function checkCluster(gathered: GatheredClusterState): {
   readonly scope: string
   readonly checks: readonly CheckOutcome[]
 } {
@@ -30,7 +30,7 @@ export function checkCluster(gathered: GatheredCluster): {
     ...(isReportedBySpeakers
       ? []
       : configurationErrors.map((ineligibleReason) => `the configuration is invalid (${ineligibleReason})`)),
-    ...(gossipCuts.length === 0 ? [] : [describeGossipCuts(gossipCuts)]),
+    ...(gossipCuts.length === 0 ? [] : [describeGossipPartitions(gossipCuts)]),
     ...missing,
   ]
   return {

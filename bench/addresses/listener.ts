@@ -1,7 +1,7 @@
 // `node listener.ts INTERFACE` records gratuitous ARP. For each input line, it prints when each MAC first announced
 // each address since the previous line. Times are CLOCK_MONOTONIC.
 import { createInterface } from "node:readline"
-import { createPacketPort } from "../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import { decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
@@ -14,7 +14,7 @@ export interface FirstAnnouncements {
 
 const [name] = process.argv.slice(2)
 const loop = createPollLoop()
-const port = createPacketPort(loop)
+const port = createPacketSocketApi(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined
 if (link === undefined) throw new Error(`no interface ${name}`)

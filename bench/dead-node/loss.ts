@@ -2,7 +2,7 @@ import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { runProgram } from "../../lab/run.ts"
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { withParentDeathSignal, killAndWait } from "../../dev-cluster/process.ts"
@@ -55,7 +55,7 @@ export async function lose(
     const loss = await choose()
     const { node, loses } = loss
     const isAnswered = async () => pods.isReady(node) && clients.every(({ results }) => results.length > 10)
-    await until("the first answers", 20_000, isAnswered)
+    await pollUntil("the first answers", 20_000, isAnswered)
     const lostMs = await loseExclusively(cluster, node, () => {
       loss.onLoss?.()
       return loses === "power" ? cluster.powerOff(node) : setLink(cluster, node, "down")
@@ -124,7 +124,7 @@ async function proxiesFollow(cluster: DevCluster): Promise<void> {
   await cluster.kubectl(["expose", "deployment", "hello", "--name=new", "--port=80"])
   const ip = await cluster.kubectl(["get", "service", "new", "--output=jsonpath={.spec.clusterIP}"])
   for (const { name } of cluster.layout.nodes)
-    await until(`kube-proxy of ${name} to follow the API server`, 120_000, async () => {
+    await pollUntil(`kube-proxy of ${name} to follow the API server`, 120_000, async () => {
       const { code } = await cluster.inNode(name, "curl", ["--silent", "--max-time", "1", `http://${ip}/`])
       return code === 0
     })

@@ -2,7 +2,7 @@
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { apiPort, runShellOnHost } from "../../dev-cluster/stacked.ts"
 import type { Host } from "../../lab/layout.ts"
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 
 const managerLease = ["--namespace=kube-system", "lease", "kube-controller-manager"]
 const apiService = "10.96.0.1"
@@ -52,7 +52,7 @@ export async function moveManagerAway(cluster: DevCluster, from: readonly Host[]
   const managers = names.flatMap((name) => cluster.controlPlaneOn(name)).filter(({ name }) => name.endsWith("manager"))
   for (const { name } of managers) await cluster.processes.kill(name)
   await cluster.kubectl(["delete", ...managerLease])
-  await until(
+  await pollUntil(
     "a new leader",
     60_000,
     async () => !["", ...names].includes(await holderOf(cluster, managerLease)),

@@ -1,4 +1,4 @@
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 
 interface NodeEvent {
@@ -10,7 +10,7 @@ interface NodeEvent {
 
 /** Returns one message for each Event that declares a node dead. */
 export async function listDeadNodeEvents(cluster: DevCluster): Promise<ReadonlyMap<string, string>> {
-  const found = await until("the Events of the nodes", 60_000, () =>
+  const found = await pollUntil("the Events of the nodes", 60_000, () =>
     cluster.kubectl(["get", "events", "--field-selector=reason=NodeDead", "--output=json"]).catch(() => undefined),
   )
   const { items } = JSON.parse(found) as { items: readonly NodeEvent[] }

@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises"
 import { systemNamespace } from "../../lab/objects.ts"
 import { runProgram } from "../../lab/run.ts"
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { restartSpeakers } from "../../dev-cluster/troupe.ts"
@@ -42,8 +42,8 @@ export const disturbances = {
     if (pid === undefined) throw new Error("the API server does not run")
     const before = processes.restarts("kube-apiserver")
     process.kill(pid, signal)
-    await until("another API server", startMs, async () => processes.restarts("kube-apiserver") > before)
-    await until("the API server", startMs, () => succeeds(cluster.kubectl(["get", "--raw=/readyz"])), 500)
+    await pollUntil("another API server", startMs, async () => processes.restarts("kube-apiserver") > before)
+    await pollUntil("the API server", startMs, () => succeeds(cluster.kubectl(["get", "--raw=/readyz"])), 500)
     return `API server restarted by ${signal}`
   },
   async speakers(cluster) {
@@ -74,7 +74,7 @@ export async function waitForRecovery(cluster: DevCluster): Promise<void> {
   const isReady = async () =>
     (await succeeds(cluster.kubectl(["wait", "nodes", "--all", "--for=condition=Ready"]))) &&
     (await readyControllers(cluster).catch(() => [])).length === controllerReplicas
-  await until("all controllers and nodes to be ready", startMs, isReady, 2_000)
+  await pollUntil("all controllers and nodes to be ready", startMs, isReady, 2_000)
 }
 
 /** Stops all processes of a node. Its network namespace keeps responding, like the kernel of a real node. */

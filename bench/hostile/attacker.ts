@@ -3,11 +3,11 @@
 import dgram from "node:dgram"
 import net from "node:net"
 import tls from "node:tls"
-import { createPacketPort } from "../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { encodeMessage } from "../../protocols/memberlist/message.ts"
-import { versionBytes } from "../../protocols/memberlist/numbers.ts"
+import { memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
 import { buildUnsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
 import { encodeCompound, encodeCompressed } from "../../protocols/memberlist/wrapping.ts"
 
@@ -50,7 +50,7 @@ async function datagrams(perSecond: number, packets: readonly Uint8Array[]): Pro
 /** Sends 2,000 ARP claims for the address per second, each with a different MAC. */
 async function forgedClaims(text: string): Promise<void> {
   const claimed = parseIp(text)
-  const packets = createPacketPort(createPollLoop())
+  const packets = createPacketSocketApi(createPollLoop())
   const links = packets.interfaces()
   const link = links.ok ? links.value.find(({ name }) => name === "eth0") : undefined
   if (claimed === undefined || link === undefined) throw new Error(`nothing to claim: ${text}`)
@@ -77,7 +77,15 @@ const manyMembers = (from: number): Uint8Array =>
       Array.from({ length: 250 }, (_, i) => {
         const addr = Uint8Array.of(10, 0, (from + i) >> 8, (from + i) & 255)
         const node = `made-up-${from + i}`
-        return encodeMessage({ kind: "alive", node, incarnation: 1, addr, port, meta: undefined, vsn: versionBytes })
+        return encodeMessage({
+          kind: "alive",
+          node,
+          incarnation: 1,
+          addr,
+          port,
+          meta: undefined,
+          vsn: memberlistVersionBytes,
+        })
       }),
     ),
   )

@@ -1,12 +1,12 @@
 // `arp-delay.ts INTERFACE ADDRESS SECONDS`: sends an ARP request every 20 ms, and prints the longest wait for a reply in ms.
-import { createPacketPort } from "../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 const [name, address = "", seconds] = process.argv.slice(2)
 const loop = createPollLoop()
-const port = createPacketPort(loop)
+const port = createPacketSocketApi(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined
 const target = parseIp(address)

@@ -7,7 +7,7 @@ import { loadCluster } from "../../kubernetes/client/load.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
 import { getCollectionPath, type LabObject } from "../../lab/kube.ts"
 import { buildLayer2Pool, buildNamespace, buildService, systemNamespace } from "../../lab/objects.ts"
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 import { putObjects } from "./etcd.ts"
 
 /** The first Service address, which is in the API server's certificate. The bridge has it. */
@@ -41,7 +41,7 @@ export async function startBenchCluster() {
       if (!answer.ok) problem = answer.error.message
       return answer.ok || problem.includes("already exists")
     }
-    await until(details.path, 60_000, attempt, 500).catch(() =>
+    await pollUntil(details.path, 60_000, attempt, 500).catch(() =>
       Promise.reject(new Error(`${details.path}: ${problem}`)),
     )
   }

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import type * as imageProgram from "../../deploy/image/program.ts"
 import { systemNamespace } from "../../lab/objects.ts"
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 import { apiAddress, type BenchCluster, ip, nodeAddress } from "./cluster.ts"
 
 export type Role = "speaker" | "controller"
@@ -121,10 +121,14 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     memoryMib: (field: "VmRSS" | "VmHWM" | "RssAnon"): number => numberIn(proc("status"), `${field}:`) / 1024,
     resetPeak: () => fs.writeFileSync(proc("clear_refs"), "5"),
     announced: (count = 1) =>
-      until(`an announcement of ${program.name}`, 300_000, async () => proc("") !== "" && seen.announcements >= count),
+      pollUntil(
+        `an announcement of ${program.name}`,
+        300_000,
+        async () => proc("") !== "" && seen.announcements >= count,
+      ),
     /** Resolves when the daemon has used less than 1.5 % of a core for two seconds. */
     idle: () =>
-      until(`${program.name} to be idle`, 300_000, async () => {
+      pollUntil(`${program.name} to be idle`, 300_000, async () => {
         const before = cpuMs()
         await setTimeout(2000)
         return cpuMs() - before < 30

@@ -1,4 +1,4 @@
-import { unlessStopped } from "../../lab/wait.ts"
+import { awaitUnlessAborted } from "../../lab/wait.ts"
 import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
@@ -27,7 +27,7 @@ export async function onClusters(
   try {
     for (const name of names)
       clusters.push(await startCluster({ name, nodes, stacked, onProgress: console.log, stopped: stopped.signal }))
-    await unlessStopped(stopped.signal, work(clusters))
+    await awaitUnlessAborted(stopped.signal, work(clusters))
     return true
   } catch (error) {
     console.error(error)

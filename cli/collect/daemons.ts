@@ -4,7 +4,7 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { readTail } from "../../admin/connect/log-text.ts"
 
 /** A daemon and its transports, in order of preference. */
-export interface CollectTarget {
+export interface DaemonToCollect {
   readonly name: string
   readonly transports: readonly DebugTransport[]
 }
@@ -46,7 +46,7 @@ const maxStatusPages = 100
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
-  transport: CollectTarget["transports"][number],
+  transport: DaemonToCollect["transports"][number],
 ): Promise<readonly string[]> {
   let body = files["status.json"] ?? ""
   for (let page = 2; ; page++) {
@@ -61,7 +61,7 @@ async function addStatusPages(
 }
 
 /** Reads all debug paths of a daemon over the first transport that works. */
-export async function collectDaemon({ name, transports }: CollectTarget): Promise<DaemonFiles> {
+export async function collectDaemon({ name, transports }: DaemonToCollect): Promise<DaemonFiles> {
   const failures: string[] = []
   for (const transport of transports) {
     const files: Record<string, string> = {}

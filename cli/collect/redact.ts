@@ -3,7 +3,7 @@ import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../..
 /** Removes secrets from objects and texts by their position. Pure. */
 
 /** Called for each removed secret. `certain` is true if it came from a field for secrets that only administrators write. */
-export type SecretListener = (secret: string, certain: boolean) => void
+export type RedactedSecretCallback = (secret: string, certain: boolean) => void
 
 export const redactedPlaceholder = "<redacted>"
 
@@ -20,7 +20,7 @@ const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 const publicKeys = new Set(["ca.crt", "tls.crt", "namespace", "username"])
 
 /** Returns a copy of the object without secrets and managedFields. */
-export function redactObject(object: JsonObject, found: SecretListener): JsonObject {
+export function redactObject(object: JsonObject, found: RedactedSecretCallback): JsonObject {
   const { apiVersion, kind: _kind, metadata: _metadata, ...rest } = object
   const { managedFields: _, ...metadata } = getObjectAt(object, "metadata")
   const kind = asString(object["kind"])
@@ -34,7 +34,7 @@ export function redactObject(object: JsonObject, found: SecretListener): JsonObj
   return kind === "Secret" ? withoutData(whole, found) : withTextsRedacted(whole, found)
 }
 
-function redactAnnotations(annotations: JsonObject, found: SecretListener): JsonObject {
+function redactAnnotations(annotations: JsonObject, found: RedactedSecretCallback): JsonObject {
   const entries = Object.entries(annotations).map(([key, value]): [string, unknown] => {
     if (key === lastApplied) return [key, redactApplied(asString(value), found)]
     if (!isSecretName(key)) return [key, redactText(asString(value), found)]
@@ -45,7 +45,7 @@ function redactAnnotations(annotations: JsonObject, found: SecretListener): Json
 }
 
 /** Redacts kubectl's last-applied-configuration, which contains a whole object. */
-function redactApplied(text: string, found: SecretListener): string {
+function redactApplied(text: string, found: RedactedSecretCallback): string {
   try {
     const applied: unknown = JSON.parse(text)
     if (isObject(applied)) return `${JSON.stringify(redactObject(applied, found))}\n`
@@ -55,7 +55,7 @@ function redactApplied(text: string, found: SecretListener): string {
   return redactedPlaceholder
 }
 
-function withoutData(secret: JsonObject, found: SecretListener): JsonObject {
+function withoutData(secret: JsonObject, found: RedactedSecretCallback): JsonObject {
   const sized = (key: string, value: unknown, decoded: string): string => {
     const certain = !publicKeys.has(key)
     if (certain) for (const text of [decoded, asString(value)]) found(text, true)
@@ -75,7 +75,7 @@ function withoutData(secret: JsonObject, found: SecretListener): JsonObject {
   }
 }
 
-function withTextsRedacted(map: JsonObject, found: SecretListener): JsonObject {
+function withTextsRedacted(map: JsonObject, found: RedactedSecretCallback): JsonObject {
   const { data, binaryData } = map
   const texts = Object.entries(isObject(data) ? data : {}).map(([key, value]): [string, string] => {
     if (!isSecretName(key)) return [key, redactText(asString(value), found)]
@@ -94,7 +94,7 @@ function withTextsRedacted(map: JsonObject, found: SecretListener): JsonObject {
 }
 
 /** Recursively redacts fields, environment variables and arguments with sensitive names, and free text. */
-function walk(value: unknown, found: SecretListener): unknown {
+function walk(value: unknown, found: RedactedSecretCallback): unknown {
   if (Array.isArray(value)) return asArray(value).map((item) => walk(item, found))
   if (typeof value === "string") return redactText(value, found)
   if (!isObject(value)) return value
@@ -112,7 +112,7 @@ function walk(value: unknown, found: SecretListener): unknown {
 }
 
 /** Redacts `--some-token=VALUE` and `--some-token VALUE`. */
-function redactArguments(values: readonly unknown[], found: SecretListener): readonly string[] {
+function redactArguments(values: readonly unknown[], found: RedactedSecretCallback): readonly string[] {
   let next = false
   return values.map((value) => {
     const text = asString(value)
@@ -141,7 +141,7 @@ const userInfo = /\b([a-z][a-z0-9+.-]{0,20}:\/\/[^\s/@:]{0,100}:)([^\s/@]{1,200}
 const tokenCharacters = /[A-Za-z0-9_.-]{15,}/g
 
 /** Redacts JSON Web Tokens. A regular expression would take quadratic time on a long text with many `eyJ`. */
-function redactTokens(text: string, found: SecretListener): string {
+function redactTokens(text: string, found: RedactedSecretCallback): string {
   return text.replace(tokenCharacters, (run) => {
     const parts = run.split(".")
     const kept: string[] = []
@@ -159,7 +159,7 @@ function redactTokens(text: string, found: SecretListener): string {
 }
 
 /** Redacts keys, tokens and passwords in free text, such as logs and configuration files. */
-export function redactText(text: string, found: SecretListener): string {
+export function redactText(text: string, found: RedactedSecretCallback): string {
   const withoutKeys = text.replace(pem, (whole) => {
     found(whole, false)
     return `-----${redactedPlaceholder} PRIVATE KEY-----`

@@ -1,9 +1,14 @@
 import type { TroupeCommand } from "../command.ts"
-import { markClusterScoped, addDaemonOptions, createOutputOption, daemonSelectionHelp } from "../connect-options.ts"
+import {
+  addClusterScopedOptions,
+  addDaemonOptions,
+  createOutputOption,
+  daemonSelectionHelp,
+} from "../connect-options.ts"
 
 /** Adds `troupe actors`. */
 export function addActorsCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  const actors = markClusterScoped(addDaemonOptions(program.command("actors")))
+  const actors = addClusterScopedOptions(addDaemonOptions(program.command("actors")))
     .description("Show the actor tree of each daemon")
     .addOption(createOutputOption())
     .notes(`${daemonSelectionHelp}

@@ -1,10 +1,10 @@
 import type { TroupeCommand } from "../command.ts"
-import { markClusterScoped, addInstallationOptions } from "../connect-options.ts"
+import { addClusterScopedOptions, addInstallationOptions } from "../connect-options.ts"
 
 /** Adds `troupe addresses export` and `troupe addresses import`. */
 export function addAddressesCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
-  markClusterScoped(
+  addClusterScopedOptions(
     addInstallationOptions(addresses.command("export").description("Print all assigned and retained addresses")),
     "refuse",
   )
@@ -13,7 +13,7 @@ Also works in a cluster that runs MetalLB.
 
 Exit code: 0 exported; 1 the cluster could not be read.`)
     .action(async (options) => exit(await (await import("./addresses.ts")).runExportCommand(options)))
-  markClusterScoped(
+  addClusterScopedOptions(
     addInstallationOptions(addresses.command("import").description("Retain exported addresses for their Services")),
     "refuse",
   )

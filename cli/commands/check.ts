@@ -4,10 +4,10 @@ import {
   configMapCollection,
   namespaceCollection,
   nodeCollection,
-  clusterWide,
+  clusterWideCollection,
   crdCollection,
-  daemonSets,
-  deployments,
+  daemonSetCollection,
+  deploymentCollection,
 } from "../../kubernetes/client/collections.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
@@ -28,9 +28,9 @@ export interface CheckOptions extends ClusterOptions {
 const wanted: readonly Collection[] = [
   nodeCollection,
   namespaceCollection,
-  clusterWide("v1", "pods", "Pod"),
-  daemonSets,
-  deployments,
+  clusterWideCollection("v1", "pods", "Pod"),
+  daemonSetCollection,
+  deploymentCollection,
   crdCollection,
   { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
 ]

@@ -5,7 +5,7 @@ import {
   nodeCollection,
   serviceCollection,
   crdCollection,
-  daemonSets,
+  daemonSetCollection,
 } from "../../kubernetes/client/collections.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -78,7 +78,7 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     throw new UserError(
       `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Go back to MetalLB or uninstall Troupe first.`,
     )
-  const speakers = detectInstallation(await all(daemonSets))
+  const speakers = detectInstallation(await all(daemonSetCollection))
   if (speakers?.isTroupe === true)
     throw new UserError(
       `Troupe's speakers are still running in ${speakers.namespace}. Go back to MetalLB or uninstall Troupe first.`,

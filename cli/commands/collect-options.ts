@@ -1,9 +1,9 @@
 import type { TroupeCommand } from "../command.ts"
-import { markClusterScoped, addInstallationOptions } from "../connect-options.ts"
+import { addClusterScopedOptions, addInstallationOptions } from "../connect-options.ts"
 
 /** Adds `troupe collect`. */
 export function addCollectCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  markClusterScoped(addInstallationOptions(program.command("collect")))
+  addClusterScopedOptions(addInstallationOptions(program.command("collect")))
     .description("Create a support archive, without secrets")
     .option("--out <file>", "Output file, or - (default: troupe-collect-<time>.tar.gz)")
     .option("--since <duration>", "Only logs newer than this, such as 90m (default: all)")

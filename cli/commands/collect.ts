@@ -16,7 +16,7 @@ import {
   createPortForwardTransport,
   createProxyTransport,
   createSocketTransport,
-  type CollectTarget,
+  type DaemonToCollect,
 } from "../collect/daemons.ts"
 import { explainAllServices } from "../collect/explanations.ts"
 import { readLocalFiles } from "../collect/local.ts"
@@ -237,7 +237,7 @@ const noting =
   (secret: string, certain: boolean): void =>
     scrubber.add(secret, certain)
 
-function labDaemons({ errors }: CollectContext, directory: string): readonly CollectTarget[] {
+function labDaemons({ errors }: CollectContext, directory: string): readonly DaemonToCollect[] {
   const sockets = filesIn(directory, ".debug.sock")
   if (sockets.length === 0) errors.push(`daemons: no lab runs in ${directory}`)
   return sockets.map((file) => ({ name: nameOf(file), transports: [createSocketTransport(`${directory}/${file}`)] }))
@@ -262,7 +262,7 @@ function filesIn(directory: string, ending: string): readonly string[] {
  */
 const daemonOf =
   (cluster: Cluster, namespace: string) =>
-  ({ name, component, healthPort }: DaemonPod): CollectTarget => ({
+  ({ name, component, healthPort }: DaemonPod): DaemonToCollect => ({
     name,
     transports: [
       createPortForwardTransport(cluster, namespace, name, healthPort),
@@ -270,7 +270,7 @@ const daemonOf =
     ],
   })
 
-async function addDaemon(collecting: CollectContext, daemon: CollectTarget): Promise<void> {
+async function addDaemon(collecting: CollectContext, daemon: DaemonToCollect): Promise<void> {
   const { files, failures } = await collectDaemon(daemon)
   for (const [file, content] of Object.entries(files))
     await add(collecting, `daemons/${daemon.name}/${file}`, redactedText(collecting, content))

@@ -1,7 +1,7 @@
 import { pluralize } from "../../diagnosis/text.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import {
-  type LocatedObject,
+  type ObjectWithSource,
   checkManifests,
   type ManifestReport,
   type ManifestFinding,
@@ -42,7 +42,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
     ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
     : undefined
   const written = new Set(parsed.manifests.map(({ object }) => toObjectKey(getObjectId(object, installNamespace))))
-  const present: readonly LocatedObject[] = (cluster?.objects ?? [])
+  const present: readonly ObjectWithSource[] = (cluster?.objects ?? [])
     .filter((object) => !written.has(toObjectKey(getObjectId(object, installNamespace))))
     .map((object) => ({ object, lineOf: () => 1 }))
   const complete = cluster !== undefined && cluster.warnings.length === 0

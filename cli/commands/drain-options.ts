@@ -1,7 +1,7 @@
 import { parseCommandTarget } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
-import { markClusterScoped, addDaemonOptions, createOutputOption } from "../connect-options.ts"
+import { addClusterScopedOptions, addDaemonOptions, createOutputOption } from "../connect-options.ts"
 
 const codes = "Exit code: 0 done, or started without --wait; 2 timed out; 1 refused, or the speaker did not respond."
 
@@ -11,7 +11,7 @@ const nodeIn = (words: readonly string[]): string | undefined => parseCommandTar
 /** Adds `troupe drain` and `troupe undrain`. */
 export function addDrainCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const common = (command: TroupeCommand): TroupeCommand =>
-    markClusterScoped(addDaemonOptions(command))
+    addClusterScopedOptions(addDaemonOptions(command))
       .option("--wait", "Wait until it has taken effect")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
       .addOption(createOutputOption())

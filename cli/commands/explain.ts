@@ -8,16 +8,16 @@ import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
-import { explainService, type Explanation } from "../../admin/planning/explain.ts"
+import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
 import { collectLiveState } from "../../admin/planning/live-state.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceScope, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { type CurrentObjects, readCurrentObjects, type StateOptions } from "./plan.ts"
+import { type CurrentObjects, readCurrentObjects, type ClusterOrFilesOptions } from "./plan.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
-export interface ExplainCommandOptions extends StateOptions, ServiceScope {
+export interface ExplainCommandOptions extends ClusterOrFilesOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly socket?: readonly string[]
@@ -90,7 +90,7 @@ function problemWith(
 }
 
 /** Returns true if the Service is announced, or needs no address from Troupe. */
-function isServed({ allocation, announcements }: Explanation): boolean {
+function isServed({ allocation, announcements }: ServiceExplanation): boolean {
   if (allocation.state === "waiting") return false
   const announced = announcements.layer2 !== undefined || announcements.nodes.some(({ bgp }) => bgp.announces)
   return allocation.state !== "assigned" || announced
@@ -135,7 +135,7 @@ function liveOf(status: SpeakerStatus, key: string): SpeakerReport {
   }
 }
 
-type FullExplanation = Explanation & {
+type FullExplanation = ServiceExplanation & {
   /** The diagnosed failure, if any. */
   readonly problem?: string
   readonly live?: readonly (SpeakerReport | SpeakerError)[]

@@ -3,10 +3,10 @@ import {
   type Collection,
   configMapCollection,
   metallbCollection,
-  clusterWide,
+  clusterWideCollection,
   crdCollection,
-  daemonSets,
-  deployments,
+  daemonSetCollection,
+  deploymentCollection,
 } from "../../kubernetes/client/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { listArchivedCollections } from "../collect/collections.ts"
@@ -41,8 +41,8 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
     }
     // List workloads in all namespaces, because MetalLB may not run in the expected one.
     await read([
-      daemonSets,
-      deployments,
+      daemonSetCollection,
+      deploymentCollection,
       crdCollection,
       { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
     ])
@@ -51,7 +51,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
     await read(listArchivedCollections(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
     for (const optional of [
-      clusterWide("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
+      clusterWideCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
       metallbCollection(namespace, "addresspools", "AddressPool"),
     ]) {
       const found = await listCollection(cluster, optional)

@@ -15,11 +15,11 @@ import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 
 /** Selects a cluster, or with `state` files that contain its objects. */
-export interface StateOptions extends ClusterOptions {
+export interface ClusterOrFilesOptions extends ClusterOptions {
   readonly state?: readonly string[]
 }
 
-export interface PlanCommandOptions extends StateOptions {
+export interface PlanCommandOptions extends ClusterOrFilesOptions {
   /** The namespace for Services whose manifest names none. */
   readonly namespace?: string
   readonly troupeNamespace?: string
@@ -87,7 +87,7 @@ const fromState = (objects: readonly JsonObject[], installNamespace: string): Cu
 
 /** Reads the current objects from the cluster or from --state. */
 export async function readCurrentObjects(
-  options: StateOptions,
+  options: ClusterOrFilesOptions,
   installNamespace: string,
   more: readonly Collection[] = [],
 ): Promise<CurrentObjects> {

@@ -6,7 +6,7 @@ import type { TroupeCommand } from "../command.ts"
 import {
   clusterFlags,
   addClusterOptions,
-  markClusterScoped,
+  addClusterScopedOptions,
   serviceNamingHelp,
   addInstallationOptions,
   createLoadBalancerClassOption,
@@ -26,7 +26,7 @@ const state = () =>
 /** Adds the commands that compute from resources: `config check`, `plan`, `explain` and `migrate`. */
 export function addPlanningCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
-  markClusterScoped(addClusterOptions(config.command("check")))
+  addClusterScopedOptions(addClusterOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
     .addOption(files("Files, directories, or - (default: the cluster's resources)"))
     .addOption(recursive())
@@ -91,7 +91,7 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
     })
 
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
-  markClusterScoped(addInstallationOptions(migrate.command("check")))
+  addClusterScopedOptions(addInstallationOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
     .addOption(createOutputOption())
     .notes(`

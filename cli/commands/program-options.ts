@@ -1,9 +1,14 @@
 import type { TroupeCommand } from "../command.ts"
-import { markClusterScoped, addDaemonOptions, createOutputOption, daemonSelectionHelp } from "../connect-options.ts"
+import {
+  addClusterScopedOptions,
+  addDaemonOptions,
+  createOutputOption,
+  daemonSelectionHelp,
+} from "../connect-options.ts"
 
 /** Adds `troupe version` and `troupe completion`. */
 export function addProgramCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  markClusterScoped(addDaemonOptions(program.command("version")))
+  addClusterScopedOptions(addDaemonOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Only the version of this command")
     .addOption(createOutputOption())

@@ -1,7 +1,7 @@
 import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
 import {
-  markClusterScoped,
+  addClusterScopedOptions,
   addDaemonOptions,
   createOutputOption,
   addWaitOptions,
@@ -16,7 +16,7 @@ export function addStatusCommands(program: TroupeCommand, exit: (code: number) =
   const common = (command: TroupeCommand): TroupeCommand =>
     addWaitOptions(addDaemonOptions(command)).addOption(createOutputOption())
 
-  const status = markClusterScoped(common(program.command("status")))
+  const status = addClusterScopedOptions(common(program.command("status")))
     .description("Show the health of the installation")
     .notes(`${daemonSelectionHelp}
 ${codes}`)

@@ -6,7 +6,7 @@ import { exitCode } from "../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
-import { type DaemonOptions, isWholeCluster, withDaemons } from "../../admin/connect/daemons.ts"
+import { type DaemonOptions, selectsAllDaemons, withDaemons } from "../../admin/connect/daemons.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { describeSession, describeSessions, listSessionViews, type SessionView } from "../../admin/status/bgp.ts"
@@ -14,7 +14,7 @@ import { describeLayer2, describeSpeaker } from "../../admin/status/layer2.ts"
 import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { describeSpeakers, describeSummary } from "../../admin/status/speakers.ts"
 import { describeSessionStates, isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
-import { gatherCluster } from "../../admin/diagnose/gather.ts"
+import { gatherClusterState } from "../../admin/diagnose/gather.ts"
 import { checkSpeakers } from "../../admin/status/checks.ts"
 import { checkCluster } from "../../admin/status/cluster.ts"
 import { readSpeakerStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
@@ -64,7 +64,7 @@ async function clusterReport(options: StatusOptions): Promise<Report> {
   const place = await selectCluster(options)
   try {
     const gathered = await withCluster(options, (cluster) =>
-      gatherCluster(cluster, place, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
+      gatherClusterState(cluster, place, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
     )
     if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "No speaker found.")
     return { statuses: gathered.statuses, ...checkCluster(gathered) }
@@ -98,7 +98,7 @@ async function waitUntilHealthy(
  * @throws {UserError} if no speaker responds.
  */
 export async function runStatusCommand(options: StatusOptions): Promise<number> {
-  const read = (await isWholeCluster(options)) ? clusterReport : speakerReport
+  const read = (await selectsAllDaemons(options)) ? clusterReport : speakerReport
   await waitUntilHealthy(options, read)
   const { statuses, checks, scope } = await read(options)
   const summary = summarizeChecks(checks)

@@ -7,7 +7,7 @@ import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { formatTable } from "../../admin/status/table.ts"
-import { findDefaultConfig } from "../../kubernetes/client/default-config.ts"
+import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface VersionOptions extends DaemonOptions {
@@ -42,7 +42,8 @@ export async function runVersionCommand(options: VersionOptions): Promise<number
 
 /** Returns false if there is no cluster, lab or daemon to query. */
 async function hasTarget(options: VersionOptions): Promise<boolean> {
-  if (options.socket !== undefined || options.address !== undefined || findDefaultConfig() !== undefined) return true
+  if (options.socket !== undefined || options.address !== undefined || findDefaultKubeconfig() !== undefined)
+    return true
   const { lab, kubeconfig, context } = await selectCluster(options)
   return (lab ?? kubeconfig ?? context) !== undefined
 }

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { type HistoryEntry, parseHistoryEntry } from "../../actors/history/entry.ts"
-import { type RecordedFact, isRecordedFact } from "../../actors/history/facts.ts"
+import { type RecordedDecisionInput, isRecordedDecisionInput } from "../../actors/history/facts.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
@@ -8,7 +8,7 @@ import { describeSystemError } from "../../common/output.ts"
 /** The history of one process. */
 export interface HistoryRecording {
   readonly name: string
-  readonly entries: readonly (HistoryEntry | RecordedFact)[]
+  readonly entries: readonly (HistoryEntry | RecordedDecisionInput)[]
 }
 
 /**
@@ -32,7 +32,7 @@ export function readRecording(file: string): HistoryRecording {
 
 /** Keeps the values that are valid entries or recorded inputs. */
 export const parseRecordedEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
-  values.flatMap((value) => (isRecordedFact(value) ? value : (parseHistoryEntry(value) ?? [])))
+  values.flatMap((value) => (isRecordedDecisionInput(value) ? value : (parseHistoryEntry(value) ?? [])))
 
 function parsed(line: string): unknown {
   try {

@@ -7,14 +7,14 @@ import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/
 import { type MigrationImpact, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { WorkloadSettings } from "./settings.ts"
-import type { Workload } from "./workloads.ts"
+import type { MigratedWorkload } from "./workloads.ts"
 
-/** The input of `checkBehavior`. */
+/** The input of `checkBehaviorChanges`. */
 export interface BehaviorCheckInput {
   readonly installed: DetectedInstallation
   readonly objects: readonly JsonObject[]
   readonly facts: ClusterFacts
-  readonly speaker: Workload
+  readonly speaker: MigratedWorkload
   /** True if the speakers will use the built-in BGP after the migration, so that no FRR remains. */
   readonly usesBuiltInBgp: boolean
 }
@@ -30,7 +30,7 @@ interface BehaviorChange {
 }
 
 /** Lists the changes of behavior that affect objects of this cluster, and the Services that lose their announcement. */
-export function* checkBehavior(input: BehaviorCheckInput): Iterable<MigrationFinding> {
+export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<MigrationFinding> {
   const { installed, speaker } = input
   if (!isOlderThan(installed, "0.17.0") || isOlderThan(installed, "0.13.0"))
     yield createMigrationFinding(

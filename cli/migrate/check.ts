@@ -1,13 +1,13 @@
 import type { BgpMode } from "../../config/modes.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type LocatedObject, checkManifests } from "../../admin/manifests/check.ts"
+import { type ObjectWithSource, checkManifests } from "../../admin/manifests/check.ts"
 import { getObjectId, formatObjectId, isMetalLBResource, createObjectSet } from "../../admin/manifests/objects.ts"
 import { planChanges } from "../../admin/planning/plan.ts"
 import { migrationImpacts, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, detectInstallation } from "./installed.ts"
 import { buildClusterFacts } from "../../admin/manifests/facts.ts"
-import { checkBehavior } from "./behavior.ts"
+import { checkBehaviorChanges } from "./behavior.ts"
 import { checkDeletions } from "./deletions.ts"
 import { checkPrometheusRules, checkScrapeConfiguration } from "./monitoring.ts"
 import { checkResourceLimits, checkPodSpec, readWorkloads, checkSettings } from "./workloads.ts"
@@ -41,7 +41,7 @@ export function checkMigration(
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
   const release = typeof installed?.by === "object" ? findHelmRelease(objects, installed.by.release) : undefined
   const kept = keptFrr(release)
-  // `checkBehavior` reports AddressPools, which Troupe does not read.
+  // `checkBehaviorChanges` reports AddressPools, which Troupe does not read.
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
@@ -84,7 +84,7 @@ function* ofInstallation(
     yield* checkResourceLimits(workload, serviceCount, release)
     yield* checkScrapeConfiguration(workload, installed, release)
     if (workload.component === "speaker")
-      yield* checkBehavior({ installed, objects, facts, speaker: workload, usesBuiltInBgp: kept === undefined })
+      yield* checkBehaviorChanges({ installed, objects, facts, speaker: workload, usesBuiltInBgp: kept === undefined })
   }
   yield* checkPrometheusRules(objects, release, kept === "frr-k8s")
   if (installed.bgp === "frr" && kept === undefined && release?.subchartPath.length)
@@ -169,7 +169,7 @@ function* ofConfiguration(
   installNamespace: string,
   mode: BgpMode,
 ): Iterable<MigrationFinding> {
-  const manifests = objects.map((object): LocatedObject => ({ object, lineOf: () => 1 }))
+  const manifests = objects.map((object): ObjectWithSource => ({ object, lineOf: () => 1 }))
   const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, complete: true })
   for (const { severity, object = "configuration", field, text } of findings)
     if (severity === "error")

@@ -4,11 +4,11 @@ import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { getEffectiveValue } from "./settings.ts"
-import type { Workload } from "./workloads.ts"
+import type { MigratedWorkload } from "./workloads.ts"
 
 /** Compares the metrics endpoint and the scrape annotations of a daemon. */
 export function* checkScrapeConfiguration(
-  workload: Workload,
+  workload: MigratedWorkload,
   installed: DetectedInstallation,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {

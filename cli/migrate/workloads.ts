@@ -20,7 +20,7 @@ import {
 import { isValueSet, formatHelmSetOption } from "./values.ts"
 
 /** The Deployment or DaemonSet of a daemon, before and after the migration. */
-export interface Workload {
+export interface MigratedWorkload {
   readonly component: MetallbComponent
   readonly live: JsonObject
   /** The manifest that Helm or kubectl applied last, or `live` if it is not recorded. */
@@ -35,7 +35,7 @@ export function readWorkloads(
   objects: readonly JsonObject[],
   { namespace, by }: DetectedInstallation,
   release: HelmRelease | undefined,
-): readonly Workload[] {
+): readonly MigratedWorkload[] {
   return metallbComponents.flatMap((component) => {
     const candidates = objects.filter(
       (object) =>
@@ -73,7 +73,7 @@ const harmlessSettings =
 
 /** Compares each flag and variable of the running Pods with its value after the migration. */
 export function* checkSettings(
-  { component, before, after }: Workload,
+  { component, before, after }: MigratedWorkload,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const subject = `${component} flags and variables`
@@ -127,7 +127,7 @@ export function* checkSettings(
 
 /** Lists the customized fields of a Pod template that Troupe's manifests or chart would remove. */
 export function* checkPodSpec(
-  { component, live, applied }: Workload,
+  { component, live, applied }: MigratedWorkload,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const podOf = (workload: JsonObject) => getObjectAt(workload, "spec", "template", "spec")
@@ -171,7 +171,7 @@ const unitBytes: Readonly<Record<string, number>> = {
 
 /** Compares the limits of a daemon's container with what Troupe needs for this many Services. */
 export function* checkResourceLimits(
-  { component, live }: Workload,
+  { component, live }: MigratedWorkload,
   serviceCount: number,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {

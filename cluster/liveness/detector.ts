@@ -6,7 +6,7 @@ import {
   heartbeatIntervalMs,
   maxTimerLagMs,
   minMissedPings,
-  minTimeoutMs,
+  minAckTimeoutMs,
   monitorsPerNode,
   pauseToleranceMs,
 } from "./settings.ts"
@@ -138,7 +138,7 @@ export class FailureDetector {
   probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#peer(name) : this.peers.get(name)
     if (peer === undefined) return
-    const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minTimeoutMs : heartbeatIntervalMs
+    const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minAckTimeoutMs : heartbeatIntervalMs
     if (this.#context.host.nowMs() - peer.pingedMs < pauseMs) return
     if (when === "now") this.#ping(peer)
     else this.#defer(peer)

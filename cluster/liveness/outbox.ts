@@ -1,6 +1,6 @@
 import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
-import { burstFrames, framesPerSecond } from "./settings.ts"
+import { heartbeatBurstFrames, heartbeatFramesPerSecond } from "./settings.ts"
 import type { SegmentEnvironment } from "./state.ts"
 
 interface Queued {
@@ -8,7 +8,7 @@ interface Queued {
   readonly mac: string | undefined
 }
 
-const frameIntervalMs = 1000 / framesPerSecond
+const frameIntervalMs = 1000 / heartbeatFramesPerSecond
 const maxQueued = 1024
 
 /**
@@ -36,7 +36,7 @@ export class HeartbeatOutbox {
    * their retries.
    */
   get spareMs(): number {
-    return this.#emptyMs + (burstFrames - 1) * frameIntervalMs
+    return this.#emptyMs + (heartbeatBurstFrames - 1) * frameIntervalMs
   }
 
   /** Sends a message to `mac`, or to all, now or with a later frame. Drops and counts it if the queue is full. */
@@ -69,7 +69,7 @@ export class HeartbeatOutbox {
   #takeToken(): boolean {
     const nowMs = this.#host.nowMs()
     if (nowMs < this.#emptyMs + frameIntervalMs) return false
-    this.#emptyMs = Math.max(this.#emptyMs, nowMs - burstFrames * frameIntervalMs) + frameIntervalMs
+    this.#emptyMs = Math.max(this.#emptyMs, nowMs - heartbeatBurstFrames * frameIntervalMs) + frameIntervalMs
     return true
   }
 }

@@ -8,8 +8,8 @@ import {
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
 import type { PeerFailure, MonitoredPeer } from "./peer.ts"
-import { defendIntervalMs, gossipDelayMs, handOverTimeoutMs, minMissedPings } from "./settings.ts"
-import type { AnswerOverrides, SegmentContext, RankedAddress } from "./state.ts"
+import { defendIntervalMs, gossipConvergenceMs, handOverTimeoutMs, minMissedPings } from "./settings.ts"
+import type { ElectionOverrides, SegmentContext, RankedAddress } from "./state.ts"
 
 /** The state of an address that this node answers for or is entitled to. A plain standby address has none. */
 type Entry =
@@ -73,7 +73,7 @@ export class AddressOwnership {
     this.#detector = detector
   }
 
-  get answering(): AnswerOverrides {
+  get answering(): ElectionOverrides {
     const { taken, yielded, handingOver } = this.#deviations
     const sets = { taken: new Set(taken), yielded: new Set(yielded) }
     return handingOver.size === 0 ? sets : { ...sets, handingOver: new Set(handingOver) }
@@ -354,7 +354,7 @@ export class AddressOwnership {
         entry.competitor = { name: from, sinceMs: nowMs }
         host.report({ kind: "contested", ip, by: from, mac, defended: false })
       }
-      if (nowMs - entry.competitor.sinceMs < gossipDelayMs) return true
+      if (nowMs - entry.competitor.sinceMs < gossipConvergenceMs) return true
     }
     this.#set(ip, { state: "yielded", holder: from, sinceMs: nowMs })
     this.#reportYield(ip, from, mac)
@@ -386,7 +386,7 @@ export class AddressOwnership {
 
   #reportSplit({ ip, role }: RankedAddress, entry: Entry & { state: "yielded" }, mac: string): void {
     const { host, counts } = this.#context
-    if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipDelayMs) return
+    if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipConvergenceMs) return
     entry.isReported = true
     if (role !== "own") return
     counts.splits++

@@ -1,5 +1,5 @@
 import type { FailureCause } from "../../protocols/heartbeat/message.ts"
-import { minTimeoutMs } from "./settings.ts"
+import { minAckTimeoutMs } from "./settings.ts"
 
 /** The evidence against a peer, from an unanswered ping until the next ack or the verdict. */
 export interface PeerSuspicion {
@@ -72,7 +72,7 @@ export class MonitoredPeer {
 
   /** The ack timeout: one and a half times the longest recent round trip. */
   get timeoutMs(): number {
-    return Math.max(minTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
+    return Math.max(minAckTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
   }
 
   /** Why the peer does not answer this node, confirmed or not. Undefined while it answers. */

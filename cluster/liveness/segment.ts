@@ -6,7 +6,7 @@ import { AddressOwnership } from "./ownership.ts"
 import { ReachabilityChecker, type ReachabilityResult } from "./reachability.ts"
 import { heartbeatIntervalMs } from "./settings.ts"
 import {
-  type AnswerOverrides,
+  type ElectionOverrides,
   type AddressClaim,
   type SegmentConfig,
   type LivenessCounts,
@@ -50,7 +50,7 @@ export class SegmentLiveness {
   }
 
   /** The addresses for which this node deviates from the election. Each read copies the sets. */
-  get answering(): AnswerOverrides {
+  get answering(): ElectionOverrides {
     return this.#ownership.answering
   }
 
@@ -76,7 +76,7 @@ export class SegmentLiveness {
    * Applies election results. With `removed`, `desired.addresses` holds only the changed addresses; without it, all.
    * `inherited` lists the addresses that the interface answered for before this instance started.
    */
-  update(desired: SegmentConfig, removed?: readonly Ip[], inherited?: AnswerOverrides): void {
+  update(desired: SegmentConfig, removed?: readonly Ip[], inherited?: ElectionOverrides): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
     const { config, members: before } = this.#context
     const ownership = this.#ownership

@@ -5,10 +5,10 @@ export const monitorsPerNode = 3
  */
 export const heartbeatIntervalMs = 125
 /** Rate and size of the token bucket for heartbeat frames. Their sum is the most that a node sends in any second. */
-export const framesPerSecond = 57
-export const burstFrames = 12
+export const heartbeatFramesPerSecond = 57
+export const heartbeatBurstFrames = 12
 /** Lower bound of the ack timeout, which follows the measured round trip. */
-export const minTimeoutMs = 15
+export const minAckTimeoutMs = 15
 /** Number of unanswered pings that any timeout verdict requires. */
 export const minMissedPings = 6
 /**
@@ -23,6 +23,6 @@ export const maxTimerLagMs = 100
 /** Maximum duration of a hand-over, by this node's new role. A better candidate that has just started needs longer. */
 export const handOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
 /** Time in which gossip normally resolves a disagreement about the election. */
-export const gossipDelayMs = 1000
+export const gossipConvergenceMs = 1000
 /** DEFEND_INTERVAL of RFC 5227 §1.1. */
 export const defendIntervalMs = 10_000

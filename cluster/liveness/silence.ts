@@ -1,5 +1,5 @@
 import type { FailureCause } from "../../protocols/heartbeat/message.ts"
-import { heartbeatIntervalMs, minMissedPings, minTimeoutMs, pauseToleranceMs, peerDiscoveryMs } from "./settings.ts"
+import { heartbeatIntervalMs, minMissedPings, minAckTimeoutMs, pauseToleranceMs, peerDiscoveryMs } from "./settings.ts"
 
 /** This node's own observations of a peer that has stopped answering pings. */
 export interface SilenceEvidence {
@@ -19,7 +19,7 @@ export interface SilenceEvidence {
 
 /** Returns the time between two retries for a given ack timeout. */
 export const computeRetryIntervalMs = (timeoutMs: number): number =>
-  Math.min(heartbeatIntervalMs, Math.max(minTimeoutMs, timeoutMs / 4))
+  Math.min(heartbeatIntervalMs, Math.max(minAckTimeoutMs, timeoutMs / 4))
 
 /** Returns the duration of silence after which `classifySilence` finds a failure. */
 export function computeSilenceDeadlineMs({ timeoutMs, port, wasSeen }: SilenceEvidence): number {

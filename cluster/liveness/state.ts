@@ -96,7 +96,7 @@ export interface MonitoredNodes {
 }
 
 /** Addresses for which this node deviates from the election. All sets are empty at rest. */
-export interface AnswerOverrides {
+export interface ElectionOverrides {
   /** The addresses that this node answers for because all better candidates are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /** The addresses that this node does not answer for, although it is elected. */

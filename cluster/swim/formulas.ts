@@ -1,6 +1,6 @@
 import type { SwimSettings } from "./settings.ts"
 
-export interface SuspicionSpan {
+export interface SuspicionTimeoutRange {
   readonly minMs: number
   readonly maxMs: number
 }
@@ -9,7 +9,7 @@ export interface SuspicionSpan {
  * Returns the bounds of the suspicion timeout. `nodes` includes dead nodes. As in memberlist, the logarithm is
  * truncated to three decimals.
  */
-export function computeSuspicionSpan(settings: SwimSettings, nodes: number): SuspicionSpan {
+export function computeSuspicionTimeoutRange(settings: SwimSettings, nodes: number): SuspicionTimeoutRange {
   const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, nodes))) * 1000) / 1000
   // Round so that 4 · 1.041 · 1000 is exactly 4164.
   const minMs = Math.round(settings.suspicionMult * scale * 1000) * (settings.probeIntervalMs / 1000)
@@ -26,7 +26,7 @@ export function computeExpectedConfirmations(settings: SwimSettings, nodes: numb
 export function computeRemainingSuspicionMs(
   confirmations: number,
   k: number,
-  span: SuspicionSpan,
+  span: SuspicionTimeoutRange,
   elapsedMs: number,
 ): number {
   const share = Math.log(confirmations + 1) / Math.log(k + 1)

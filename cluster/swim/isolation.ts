@@ -8,7 +8,7 @@ import { sendWithGossip, setTimer, type StepContext } from "./step-context.ts"
  */
 
 /** Records inbound traffic, and recovers from isolation if there was none for three probe intervals. */
-export function recordTraffic(context: StepContext): void {
+export function recordInboundTraffic(context: StepContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs

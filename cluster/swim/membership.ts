@@ -6,8 +6,8 @@ import {
   type PushPullNode,
   type SuspectMessage,
 } from "../../protocols/memberlist/message.ts"
-import { memberlistLimits, versionBytes } from "../../protocols/memberlist/numbers.ts"
-import { computeExpectedConfirmations, computeRemainingSuspicionMs, computeSuspicionSpan } from "./formulas.ts"
+import { memberlistLimits, memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
+import { computeExpectedConfirmations, computeRemainingSuspicionMs, computeSuspicionTimeoutRange } from "./formulas.ts"
 import { adjustHealthScore } from "./health.ts"
 import { computeMaxIncarnation, maxIncarnation, spendIncarnationBudget } from "./incarnations.ts"
 import {
@@ -44,7 +44,7 @@ export function onAlive(
   if (isSelf && draft.leaving !== "no") return
   const { addr, vsn = new Uint8Array() } = message
   // Never forward an invalid version list. A short one crashes memberlist 0.5.1, and an empty one breaks its later push/pulls.
-  if (vsn.length !== versionBytes.length) return rejectMessage(context, "bad-versions", message.node)
+  if (vsn.length !== memberlistVersionBytes.length) return rejectMessage(context, "bad-versions", message.node)
   if (addr === undefined || formatNodeAddress(addr) === "") return rejectMessage(context, "bad-address", message.node)
   if ((message.meta?.length ?? 0) > memberlistLimits.metaBytes)
     return rejectMessage(context, "meta-too-long", message.node)
@@ -180,7 +180,7 @@ export function broadcastAlive(context: StepContext): void {
   const { meta } = draft
   onAlive(
     context,
-    { kind: "alive", node: draft.name, addr, port, meta, vsn: versionBytes, incarnation },
+    { kind: "alive", node: draft.name, addr, port, meta, vsn: memberlistVersionBytes, incarnation },
     { bootstrap: true },
   )
 }
@@ -268,7 +268,7 @@ function broadcast(context: StepContext, key: string, message: PacketMessage, is
 
 function beginSuspicion(context: StepContext, message: SuspectMessage): void {
   const { settings, nodes, suspicions } = context.draft
-  const span = computeSuspicionSpan(settings, nodes.size)
+  const span = computeSuspicionTimeoutRange(settings, nodes.size)
   const k = computeExpectedConfirmations(settings, nodes.size)
   const afterMs = k === 0 ? span.minMs : span.maxMs
   const startedMs = context.nowMs

@@ -33,7 +33,7 @@ export interface SwimSettings {
   readonly gossipVerifyOutgoing: boolean
 }
 
-export type ProfileName = "lan" | "wan" | "local"
+export type SwimProfileName = "lan" | "wan" | "local"
 
 const lan: SwimSettings = {
   probeIntervalMs: 1000,
@@ -56,7 +56,7 @@ const lan: SwimSettings = {
 }
 
 /** memberlist's profiles. MetalLB uses `lan`, or `wan` with `--ml-wan-config`. `local` is for a single machine. */
-export const swimProfiles: Readonly<Record<ProfileName, SwimSettings>> = {
+export const swimProfiles: Readonly<Record<SwimProfileName, SwimSettings>> = {
   lan,
   wan: {
     ...lan,
@@ -83,6 +83,6 @@ export const swimProfiles: Readonly<Record<ProfileName, SwimSettings>> = {
 }
 
 /** Returns a named profile, or the LAN profile with overrides, as MetalLB's configuration file does. */
-export function resolveSwimSettings(profile: ProfileName | Partial<SwimSettings>): SwimSettings {
+export function resolveSwimSettings(profile: SwimProfileName | Partial<SwimSettings>): SwimSettings {
   return typeof profile === "string" ? swimProfiles[profile] : { ...lan, ...profile }
 }

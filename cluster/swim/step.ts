@@ -1,6 +1,6 @@
 import type { PacketMessage } from "../../protocols/memberlist/message.ts"
 import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
-import { recordTraffic } from "./isolation.ts"
+import { recordInboundTraffic } from "./isolation.ts"
 import {
   onAlive,
   rejoin,
@@ -65,16 +65,16 @@ export function step(
       start(context)
       break
     case "packet":
-      recordTraffic(context)
+      recordInboundTraffic(context)
       for (const message of event.messages) onMessage(context, message, event.from)
       syncWithReturnedNodes(state, context)
       break
     case "request":
-      recordTraffic(context)
+      recordInboundTraffic(context)
       onStreamRequest(context, event.exchange, event.message)
       break
     case "reply":
-      recordTraffic(context)
+      recordInboundTraffic(context)
       onStreamReply(context, event.exchange, event.message)
       break
     case "no-reply":

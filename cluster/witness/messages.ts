@@ -8,13 +8,13 @@ export interface WitnessStore {
   /** The store's address for display, without the password. */
   readonly displayUrl: string
   /** Returns one response per request, in order. Rejects if the store fails. */
-  exchange(by: Claimant, requests: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]>
+  exchange(by: ClaimingNode, requests: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]>
   /** Closes the connection without waiting. */
   close(): void
 }
 
 /** The node on whose behalf addresses are claimed. */
-export interface Claimant {
+export interface ClaimingNode {
   readonly node: string
   /** The MACs with which the node announces. */
   readonly macs: readonly string[]

@@ -15,7 +15,7 @@ export interface StackFrame {
   readonly line: number
 }
 
-export interface Profile {
+export interface PprofProfile {
   readonly valueTypes: readonly ValueType[]
   readonly samples: readonly StackSample[]
   readonly periodType: ValueType
@@ -27,7 +27,7 @@ export interface Profile {
 type ValueType = readonly [type: string, unit: string]
 
 /** Encodes a profile for `go tool pprof` (profile.proto), without compression. */
-export function encodeProfile(profile: Profile): Uint8Array {
+export function encodeProfile(profile: PprofProfile): Uint8Array {
   const stringTable = new pprof.StringTable()
   const valueType = ([type, unit]: ValueType) => ({ type: stringTable.dedup(type), unit: stringTable.dedup(unit) })
   const encoded = new pprof.Profile({

@@ -1,7 +1,7 @@
 import { Session } from "node:inspector/promises"
 import { gzipSync } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { StackFrame, Profile, StackSample } from "./pprof-format.ts"
+import type { StackFrame, PprofProfile, StackSample } from "./pprof-format.ts"
 import { type HandlerResponse, type HttpHandler, type HttpListenAddress, textResponse } from "./serve.ts"
 
 /** Go's default sampling rates: 100 Hz for CPU, and every 512 KiB for the heap. */
@@ -48,7 +48,7 @@ export async function startProfiling(): Promise<ProfilingServer> {
   return { handler, stop: () => session.disconnect() }
 }
 
-async function binary(profile: Profile): Promise<HandlerResponse> {
+async function binary(profile: PprofProfile): Promise<HandlerResponse> {
   const { encodeProfile } = await import("./pprof-format.ts")
   return { status: 200, type: "application/octet-stream", body: "", bytes: gzipSync(encodeProfile(profile)) }
 }
@@ -65,7 +65,7 @@ const frameOf = ({ functionName, url, lineNumber }: CallFrame): StackFrame => ({
   line: lineNumber + 1,
 })
 
-async function cpuProfile(session: Session, durationMs: number): Promise<Profile> {
+async function cpuProfile(session: Session, durationMs: number): Promise<PprofProfile> {
   const startNs = BigInt(Date.now()) * 1_000_000n
   await session.post("Profiler.enable")
   await session.post("Profiler.setSamplingInterval", { interval: cpuPeriodUs })
@@ -105,7 +105,7 @@ async function cpuProfile(session: Session, durationMs: number): Promise<Profile
   }
 }
 
-async function heapProfile(session: Session): Promise<Profile> {
+async function heapProfile(session: Session): Promise<PprofProfile> {
   const { profile } = await session.post("HeapProfiler.getSamplingProfile")
   const stacks: StackSample[] = []
   const walk = (node: typeof profile.head, above: readonly StackFrame[]): void => {

@@ -76,11 +76,11 @@ export type HttpListenAddress =
       readonly port: number
       readonly tls?: ServerTls
       /** The limits for request bodies. If they are absent, requests with a body are refused. */
-      readonly bodies?: BodyRules
+      readonly bodies?: RequestBodyPolicy
     }
   | { readonly socket: string }
 
-export interface BodyRules {
+export interface RequestBodyPolicy {
   /** Maximum size of one body. */
   readonly limitBytes: number
   /** Maximum total size of all bodies that are being received or handled. */
@@ -182,7 +182,7 @@ const hasBody = ({ headers }: http.IncomingMessage): boolean =>
 function refusedByHead(
   request: http.IncomingMessage,
   head: RequestHead,
-  rules: BodyRules | undefined,
+  rules: RequestBodyPolicy | undefined,
 ): HandlerResponse | undefined {
   const early = rules?.refuse?.(head)
   if (early !== undefined || !hasBody(request)) return early

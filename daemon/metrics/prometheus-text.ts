@@ -1,7 +1,7 @@
 import prom from "prom-client"
 import type { Histogram } from "../../common/work-meter.ts"
 import type { MetricsExporter } from "./exporter.ts"
-import { exportKernelMetrics, exportProcessMetrics } from "./process.ts"
+import { exportExtraProcessMetrics, exportProcessMetrics } from "./process.ts"
 
 /** Renders the metrics from `fill` and those of the process in Prometheus' text format. */
 export async function renderMetricsText(fill: (to: MetricsExporter) => Promise<void> | void): Promise<string> {
@@ -23,7 +23,7 @@ export async function renderMetricsText(fill: (to: MetricsExporter) => Promise<v
     },
   }
   await fill(to)
-  exportKernelMetrics(to)
+  exportExtraProcessMetrics(to)
   return `${await registry.metrics()}${await exportProcessMetrics()}`
 }
 

@@ -1,11 +1,11 @@
-import type { WorkCounts } from "../../common/work-meter.ts"
+import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ReconcilerCounts } from "../../kubernetes/client/reconciler.ts"
 import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
 /** A work queue, named after the corresponding controller of MetalLB. */
 export interface WorkQueueMetrics {
   readonly name: string
-  readonly counts: WorkCounts
+  readonly counts: WorkQueueCounts
   /** How many keys may be worked on at once. */
   readonly workers: number
   /** True if the work is done inline, without a queue. */
@@ -22,7 +22,7 @@ export const toWorkQueueMetrics = (name: string, { work, workers }: ReconcilerCo
 export function exportWorkQueueMetrics(to: MetricsExporter, all: readonly WorkQueueMetrics[]): void {
   const queues = all.filter(({ unqueued }) => unqueued !== true)
   const labels = ["name", "controller"]
-  const each = (value: (counts: WorkCounts) => number): MetricSamples =>
+  const each = (value: (counts: WorkQueueCounts) => number): MetricSamples =>
     queues.map(({ name, counts }) => [[name, name], value(counts)])
   to.gauge(
     "workqueue_depth",

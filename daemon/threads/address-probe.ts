@@ -1,6 +1,6 @@
 import { type ConflictDetectorConfig, conflictDetectorActor } from "../../actors/address-probe/conflict-detector.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
-import { createPacketPort } from "../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
@@ -15,7 +15,11 @@ serveThread(conflictDetectorActor, {
   environment({ descriptors }: AddressProbeThreadConfig) {
     usePermittedCapabilities()
     const loop = createPollLoop(descriptors)
-    return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: createPacketPort(loop) })
+    return createRealEnvironment({
+      timers: loop.timers,
+      immediate: loop.immediate,
+      packets: createPacketSocketApi(loop),
+    })
   },
   log: (_, config: AddressProbeThreadConfig) => createThreadLog(config),
 })

@@ -1,14 +1,14 @@
 import { bfdActor } from "../../actors/bfd/bfd.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
-import { createPacketPort } from "../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
-import { createDatagramPort } from "../../io/udp-socket.ts"
+import { createDatagramSocketApi } from "../../io/udp-socket.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
-import { createRealTimeSwitch, type RealTimeThread } from "./real-time.ts"
+import { createRealTimeSwitch, type RealTimeThreadConfig } from "./real-time.ts"
 import { createThreadLog } from "./thread.ts"
 
-export interface BfdThreadConfig extends RealTimeThread {
+export interface BfdThreadConfig extends RealTimeThreadConfig {
   /** The table of open sockets, from `createDescriptorTable()`. A restarted thread closes those of its predecessor. */
   readonly descriptors: SharedArrayBuffer
 }
@@ -20,8 +20,8 @@ serveThread(bfdActor, {
     return createRealEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,
-      packets: createPacketPort(loop),
-      datagrams: createDatagramPort(loop),
+      packets: createPacketSocketApi(loop),
+      datagrams: createDatagramSocketApi(loop),
       realTime: createRealTimeSwitch(config, loop),
     })
   },

@@ -1,10 +1,10 @@
 import { importRouteProtocolId } from "../../actors/session/kernel-plan.ts"
 import { type BgpConfig, bgpActor } from "../../actors/session/bgp.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
-import { createRoutingPort } from "../../io/routing.ts"
+import { createKernelRoutingApi } from "../../io/routing.ts"
 import { sendToAllNodes } from "../../io/link-messages.ts"
 import { tcpWithOptions } from "../../io/tcp-socket.ts"
-import { connectTcpOver, listenTcpOver } from "../../supervision/real-tcp.ts"
+import { createTcpConnector, createTcpListenFunction } from "../../supervision/real-tcp.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
@@ -13,8 +13,8 @@ export type BgpThreadConfig = BgpConfig & CommonThreadConfig
 
 const { prepare, prepareListener, ...abilities } = tcpWithOptions
 const network = {
-  connectTcp: connectTcpOver(prepare),
-  listenTcp: listenTcpOver(prepareListener),
+  connectTcp: createTcpConnector(prepare),
+  listenTcp: createTcpListenFunction(prepareListener),
   sendToAllNodes,
   ...abilities,
 }
@@ -22,7 +22,7 @@ const network = {
 serveThread(bgpActor, {
   environment() {
     usePermittedCapabilities()
-    return createRealEnvironment({ network, routing: createRoutingPort(importRouteProtocolId) })
+    return createRealEnvironment({ network, routing: createKernelRoutingApi(importRouteProtocolId) })
   },
   log: (_, config: BgpThreadConfig) => createThreadLog(config),
 })

@@ -1,6 +1,6 @@
 import { type FrameCaptureConfig, frameCaptureActor } from "../../actors/capture/capture.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
-import { createPacketPort } from "../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
@@ -15,7 +15,11 @@ serveThread(frameCaptureActor, {
   environment(config: CaptureThreadConfig) {
     usePermittedCapabilities()
     const loop = createPollLoop(config.descriptors)
-    return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate, packets: createPacketPort(loop) })
+    return createRealEnvironment({
+      timers: loop.timers,
+      immediate: loop.immediate,
+      packets: createPacketSocketApi(loop),
+    })
   },
   log: (_, config: CaptureThreadConfig) => createThreadLog(config),
 })

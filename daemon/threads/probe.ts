@@ -1,7 +1,7 @@
 import { type ObserverConfig, observerActor } from "../../actors/probe/observer.ts"
 import { usePermittedCapabilities } from "../../io/capabilities.ts"
-import { hostPort } from "../../io/host.ts"
-import { createPacketPort } from "../../io/packet-port.ts"
+import { hostNetworkReader } from "../../io/host.ts"
+import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
@@ -19,8 +19,8 @@ serveThread(observerActor, {
     return createRealEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,
-      packets: createPacketPort(loop),
-      host: hostPort,
+      packets: createPacketSocketApi(loop),
+      host: hostNetworkReader,
     })
   },
   log: (_, config: ProbeThreadConfig) => createThreadLog(config),

@@ -3,7 +3,7 @@ import type { PollLoop } from "../../io/poll-loop.ts"
 import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
-export interface RealTimeThread extends CommonThreadConfig {
+export interface RealTimeThreadConfig extends CommonThreadConfig {
   /** Optional shared counter of lost real-time priority, from `createStepDownCounter`. */
   readonly stepDowns?: SharedArrayBuffer
 }
@@ -12,7 +12,7 @@ export const createStepDownCounter = (): SharedArrayBuffer => new SharedArrayBuf
 export const readStepDowns = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
 
 /** Returns the environment's `realTime` switch. Without CAP_SYS_NICE the thread keeps its normal priority. */
-export function createRealTimeSwitch(config: RealTimeThread, { timers }: PollLoop): (wanted: boolean) => void {
+export function createRealTimeSwitch(config: RealTimeThreadConfig, { timers }: PollLoop): (wanted: boolean) => void {
   const log = createThreadLog(config)
   const priority = new ThreadPriority(timers, ({ realTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }

@@ -1,6 +1,6 @@
 import type { Redis, RedisOptions } from "ioredis"
 import type {
-  Claimant,
+  ClaimingNode,
   WitnessResponse,
   WitnessClaim,
   WitnessRequest,
@@ -47,7 +47,10 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
     await connecting
     if (redis.status !== "ready") throw new Error(lastError)
   }
-  const runScripts = async (by: Claimant, queries: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]> => {
+  const runScripts = async (
+    by: ClaimingNode,
+    queries: readonly WitnessRequest[],
+  ): Promise<readonly WitnessResponse[]> => {
     await ready()
     if (queries.length === 0) await redis.ping()
     // The scripts are pipelined, so an exchange takes one round trip. Each is short, so that Redis can serve other clients.
@@ -69,7 +72,7 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
   }
 }
 
-function scriptArguments(prefix: string, { node, macs, ttlMs }: Claimant, queries: readonly WitnessRequest[]) {
+function scriptArguments(prefix: string, { node, macs, ttlMs }: ClaimingNode, queries: readonly WitnessRequest[]) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   const operations = queries.map(({ operation }) => {
     if (operation.kind === "claim") return operation.epoch ?? 0

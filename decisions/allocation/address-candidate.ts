@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
-export interface Retention {
+export interface AddressRetention {
   readonly service: ServiceKey
   readonly releasedAtMs: number
 }
@@ -12,7 +12,7 @@ export type ProbeStatus = { readonly kind: "free" } | { readonly kind: "conflict
 
 /** The facts about an address that a pool must consider before it assigns the address. Empty if there are none. */
 export interface Reservation {
-  readonly retention?: Retention
+  readonly retention?: AddressRetention
   /** A description of another use of the address, such as "the address of node n1". */
   readonly knownUse?: string
   readonly probe?: ProbeStatus

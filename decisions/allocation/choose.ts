@@ -17,7 +17,7 @@ import { checkPoolAccess, isAutoAssignable, rankPools } from "./compatibility.ts
 import { pickFirstPerFamily, getOtherFamily, getStackFamily } from "./families.ts"
 import type { DecisionContext } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
-import type { AssignmentMethod, AllocationRefusal, StackFamily } from "./reasons.ts"
+import type { AssignmentMethod, AllocationRefusal, IpFamilyOrDualStack } from "./reasons.ts"
 import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
 
 type Choice = Result<AddressGrant & { readonly method: AssignmentMethod }, AllocationRefusal>
@@ -56,7 +56,7 @@ export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choi
 
 function* assignRequested(
   context: DecisionContext,
-  family: StackFamily,
+  family: IpFamilyOrDualStack,
   addresses: readonly Ip[],
 ): AllocationSteps<GrantResult> {
   const { service, pools } = context
@@ -73,7 +73,7 @@ function* assignRequested(
  * Returns the family combinations that a Service accepts. As in MetalLB, IPv4 comes first in a dual-stack assignment,
  * regardless of `ipFamilies`.
  */
-function familyOptions(family: StackFamily, { ipFamilyPolicy, ipFamilies }: ServiceFacts): FamilyOptions {
+function familyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFamilies }: ServiceFacts): FamilyOptions {
   if (family !== "dual") return [[family]]
   if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]
   if (ipFamilyPolicy !== "PreferDualStack") return [] // The API server rejects such a Service.

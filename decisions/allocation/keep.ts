@@ -10,8 +10,14 @@ import {
   addWarningEvent,
   addAddressInUseReasons,
 } from "./outcome.ts"
-import { describeAllocationRefusal, type IpFamilyError, type StackFamily } from "./reasons.ts"
-import { requestsOneOf, canAddFamily, parseRequestedAddresses, getRequestedPool, getRequestedPools } from "./request.ts"
+import { describeAllocationRefusal, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
+import {
+  requestsOneOfDualStackPair,
+  canAddFamily,
+  parseRequestedAddresses,
+  getRequestedPool,
+  getRequestedPools,
+} from "./request.ts"
 
 export type KeepAddressesResult =
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
@@ -55,7 +61,7 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
   if (!isUnchanged) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
-    if (!requestsOneOf(service, requested.value, current)) return { kind: "needs" }
+    if (!requestsOneOfDualStackPair(service, requested.value, current)) return { kind: "needs" }
     const kept = yield* assignAddresses(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
@@ -85,7 +91,7 @@ const settled = (conclusion: AllocationResult): KeepAddressesResult => ({ kind: 
 function matchFamilies(
   context: DecisionContext,
   present: readonly string[],
-  wanted: StackFamily | undefined,
+  wanted: IpFamilyOrDualStack | undefined,
 ): readonly Ip[] | undefined {
   const { service, reasons } = context
   const family = getStackFamily(present)

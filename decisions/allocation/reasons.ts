@@ -1,7 +1,7 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
-import type { PoolAllocation } from "../../config/snapshot.ts"
+import type { PoolServiceAllocation } from "../../config/snapshot.ts"
 import type { Family, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
@@ -14,7 +14,7 @@ export type AllocationRefusal =
       readonly kind: "pool-incompatible"
       readonly pool: string
       readonly reasons: "namespace" | "labels"
-      readonly allocation: PoolAllocation
+      readonly allocation: PoolServiceAllocation
     }
   /**
    * The Service cannot share the address with `others`. `reasons` is `key` if the sharing keys differ or are missing,
@@ -67,7 +67,7 @@ export type AllocationReason =
   | { readonly kind: "dual-stack-needs-two-cluster-ips"; readonly clusterIPs: readonly string[] }
   | { readonly kind: "current-family-unknown"; readonly error: IpFamilyError }
   | { readonly kind: "service-family-unknown"; readonly error: IpFamilyError }
-  | { readonly kind: "family-changed"; readonly current: readonly string[]; readonly wanted: StackFamily }
+  | { readonly kind: "family-changed"; readonly current: readonly string[]; readonly wanted: IpFamilyOrDualStack }
   | { readonly kind: "kept"; readonly addresses: readonly Ip[]; readonly pool: string }
   | { readonly kind: "not-kept"; readonly addresses: readonly Ip[]; readonly refusal: AllocationRefusal }
   | { readonly kind: "other-pool-requested"; readonly pool: string; readonly current: string }
@@ -93,7 +93,7 @@ export type AllocationReason =
   | { readonly kind: "not-assigned"; readonly refusal: AllocationRefusal }
 
 /** The IP family of a single-stack Service, or `dual`. */
-export type StackFamily = Family | "dual"
+export type IpFamilyOrDualStack = Family | "dual"
 /** How an address was chosen, in order of precedence. `pinned`: the pool's serviceAllocation selects this Service. */
 export type AssignmentMethod =
   | "requested-addresses"
@@ -114,7 +114,7 @@ export const assignmentMethodText: Readonly<Record<AssignmentMethod, string>> = 
 }
 
 /** The spelling of each family in messages, as in MetalLB. */
-export const ipFamilyNames: Readonly<Record<StackFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
+export const ipFamilyNames: Readonly<Record<IpFamilyOrDualStack, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
 /** Describes a refusal, with MetalLB's text where it has one. */
 export function describeAllocationRefusal(refusal: AllocationRefusal): string {
@@ -241,7 +241,7 @@ function describeRestoreFailure(cause: string | AllocationRefusal): string {
 }
 
 /** Describes the reasons that the Service's condition does not show: retention, known uses and skipped probes. */
-export const describeReservations = (reasons: readonly AllocationReason[]): readonly string[] =>
+export const describeRetentionAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {
     if (reason.kind === "assigned" && reason.method === "retained") return "restored from an earlier assignment"
     return ["not-restored", "address-in-use", "retention-overridden", "not-probed"].includes(reason.kind)

@@ -77,7 +77,11 @@ export function canAddFamily(service: ServiceFacts, addresses: readonly string[]
  * Returns true if a PreferDualStack Service requests one of its two addresses. It keeps that one, whereas MetalLB
  * removes both.
  */
-export const requestsOneOf = (service: ServiceFacts, requested: readonly Ip[], current: readonly Ip[]): boolean =>
+export const requestsOneOfDualStackPair = (
+  service: ServiceFacts,
+  requested: readonly Ip[],
+  current: readonly Ip[],
+): boolean =>
   prefersDualStack(service) &&
   current.length === 2 &&
   requested.length === 1 &&

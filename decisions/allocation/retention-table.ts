@@ -8,7 +8,7 @@ import {
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Retention } from "./address-candidate.ts"
+import type { AddressRetention } from "./address-candidate.ts"
 import { pickFirstPerFamily } from "./families.ts"
 import { findPool } from "./pool-index.ts"
 import { getSharingConstraints } from "./request.ts"
@@ -27,7 +27,7 @@ export class RetentionTable {
   /** Number of records dropped because of the size limit. */
   evictions = 0
   readonly #records = new Map<ServiceKey, AddressRecord>()
-  readonly #byAddress = new Map<Ip, readonly Retention[]>()
+  readonly #byAddress = new Map<Ip, readonly AddressRetention[]>()
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
 
@@ -45,7 +45,7 @@ export class RetentionTable {
   }
 
   /** Released addresses. A shared address can be retained for several Services; the latest release comes first. */
-  get byAddress(): ReadonlyMap<Ip, readonly Retention[]> {
+  get byAddress(): ReadonlyMap<Ip, readonly AddressRetention[]> {
     return this.#byAddress
   }
 

@@ -9,7 +9,7 @@ import type { ElectionPrecedence } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
 import {
   describeIneligibleReason,
-  isTroupeOnlyReason,
+  isReasonIgnoredByMetallb,
   type IneligibleReason,
   findIneligibleReason,
 } from "./node-eligibility.ts"
@@ -178,7 +178,7 @@ export function findMetallbExclusion(
   { advertisements, local, view }: ElectionContext,
 ): "not-covered" | "no-local-endpoint" | IneligibleReason | undefined {
   const ineligibleReason = findIneligibleReason(view, node)
-  if (ineligibleReason !== undefined && !isTroupeOnlyReason(ineligibleReason)) return ineligibleReason
+  if (ineligibleReason !== undefined && !isReasonIgnoredByMetallb(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }

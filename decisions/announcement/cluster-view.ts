@@ -1,13 +1,13 @@
 import type { DownLinks } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
-import type { Snapshot } from "../../config/snapshot.ts"
+import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { ElectionFacts } from "./policies.ts"
 
 /** The cluster-wide inputs of this node's decisions. Immutable. */
 export interface ClusterView {
   /** The node on which this speaker runs. */
   readonly nodeName: string
-  readonly snapshot: Snapshot
+  readonly snapshot: ConfigurationSnapshot
   readonly nodes: ReadonlyMap<string, NodeFacts>
   /**
    * The nodes whose speaker is alive or suspect. `off`: gossip is off, and every Node counts. `unknown`: gossip has not

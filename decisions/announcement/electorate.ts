@@ -3,7 +3,7 @@ import type { Layer2Reason } from "./layer2-reasons.ts"
 import { allowsHandOver, type IneligibleReason } from "./node-eligibility.ts"
 
 /** A node, with the reason if it is not a candidate. */
-export interface CheckedNode {
+export interface NodeEligibility {
   readonly node: string
   readonly reason: ExclusionReason | undefined
 }
@@ -13,7 +13,7 @@ export interface CheckedNode {
  * nothing. Then only speakers that support drains are candidates. If there is none, the drained node keeps the address.
  */
 export function selectCandidates(
-  checked: readonly CheckedNode[],
+  checked: readonly NodeEligibility[],
   withoutDrainSupport: ReadonlySet<string>,
   firstOf: (nodes: readonly string[]) => string | undefined,
 ): { readonly candidates: readonly string[]; readonly reasons: Layer2Reason[] } {

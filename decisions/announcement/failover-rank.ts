@@ -13,7 +13,7 @@ import {
 import type { ClusterView } from "./cluster-view.ts"
 import { type ElectionPrecedence, rankCandidates } from "./election.ts"
 import { mergeInterfaces } from "./interfaces.ts"
-import { getPrecedence } from "./policies.ts"
+import { getElectionPrecedence } from "./policies.ts"
 import type { ServiceDecision } from "./service.ts"
 
 /** This node's place in the election for a Service, counted as if all nodes were alive. */
@@ -23,7 +23,7 @@ export interface FailoverRank {
   readonly interfaces: "all" | readonly string[]
   /** The speakers that rank before this node, best first. Nodes without a speaker are left out. */
   readonly ahead: readonly string[]
-  /** Set if this node is not a standby, because more than `maxAliveAhead` live speakers rank before it. `ahead` is truncated. */
+  /** Set if this node is not a standby, because more than `maxLiveSpeakersAhead` live speakers rank before it. `ahead` is truncated. */
   readonly isDistant?: true
   /**
    * The interfaces of each node in `ahead` that is restricted to some interfaces. Absent if no such node is
@@ -40,9 +40,9 @@ export interface FailoverRank {
 }
 
 /** A node is a standby for an address if at most this many living speakers rank before it. */
-export const maxAliveAhead = 4
+export const maxLiveSpeakersAhead = 4
 /** Limits the dead speakers in `ahead`. They are listed because a speaker behind a gossip partition may still announce. */
-export const maxDeadAhead = 16
+export const maxDeadSpeakersAhead = 16
 
 /**
  * Ranks this node as if all speakers were alive. Fast fail-over uses this order before gossip detects a failure.
@@ -71,7 +71,7 @@ export function computeFailoverRank(
   const fitBy = (clusterView: ClusterView): readonly string[] =>
     nodes.filter((node) => findExclusionIfAlive(node, { ...context, view: clusterView }) === undefined)
   const fit = fitBy(view)
-  const { claims, spread } = getPrecedence(election.ip, policies)
+  const { claims, spread } = getElectionPrecedence(election.ip, policies)
   const spreadOnly: ElectionPrecedence = { ...(spread && { spread }) }
   const inOrder = (precedence: ElectionPrecedence, among = fit): readonly string[] =>
     rankCandidates(among, election.ip, (node) => computePreferenceScore(node, advertisements), {
@@ -106,7 +106,7 @@ export function computeFailoverRank(
     ips: scope.shared?.ips ?? ips,
     interfaces: mergeInterfaces(filterBySubnet(coveringOf(me), context)),
     ahead,
-    ...(elected.indexOf(me) > maxAliveAhead && { isDistant: true }),
+    ...(elected.indexOf(me) > maxLiveSpeakersAhead && { isDistant: true }),
     ...(limited.length > 0 && { interfacesOf: Object.fromEntries(limited) }),
     ...(aheadWithStaleGossip.length > 0 && { aheadWithStaleGossip }),
     ...(policies?.sticky === true && { sticky: { isDefaultLeader: inOrder(spreadOnly)[0] === me } }),
@@ -116,8 +116,8 @@ export function computeFailoverRank(
 function aheadIn(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
-    if (alive > maxAliveAhead) return false
-    if (!liveMembers.has(node)) return dead++ < maxDeadAhead
+    if (alive > maxLiveSpeakersAhead) return false
+    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersAhead
     alive++
     return true
   })

@@ -15,18 +15,18 @@ import {
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { rankCandidates } from "./election.ts"
-import { selectCandidates, type CheckedNode } from "./electorate.ts"
+import { selectCandidates, type NodeEligibility } from "./electorate.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import { mergeInterfaces, areInterfacesMissing } from "./interfaces.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import {
   allowsHandOver,
-  isTroupeOnlyReason,
+  isReasonIgnoredByMetallb,
   type IneligibleReason,
   findIneligibleReason,
   withdrawalReasons,
 } from "./node-eligibility.ts"
-import { resolvePolicies, listPolicyReasons, getPrecedence } from "./policies.ts"
+import { resolvePolicies, listPolicyReasons, getElectionPrecedence } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** The interfaces on which this node answers for a Service, or MetalLB's reason for withholding it. */
@@ -83,12 +83,12 @@ export function decideLayer2(
   const { shared } = scope
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
-  const precedence = { ...context.preferred, ...getPrecedence(ip, policies) }
+  const precedence = { ...context.preferred, ...getElectionPrecedence(ip, policies) }
   const inOrder = (nodes: readonly string[]) =>
     rankCandidates(nodes, ip, (node) => computePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
   const checked = listConsideredNodes(view, speakers, scope).map(
-    (node): CheckedNode => ({ node, reason: findExclusion(node, context, speakers) }),
+    (node): NodeEligibility => ({ node, reason: findExclusion(node, context, speakers) }),
   )
   const { candidates, reasons } = selectCandidates(
     checked,
@@ -99,7 +99,7 @@ export function decideLayer2(
   const services = shared?.services.filter((key) => key !== service.key)
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findIneligibleReason(view, me)
-  const withdrawal = own !== undefined && isTroupeOnlyReason(own) ? withdrawalReasons[own] : "notOwner"
+  const withdrawal = own !== undefined && isReasonIgnoredByMetallb(own) ? withdrawalReasons[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = inOrder(candidates)
@@ -140,13 +140,13 @@ export function findSuccessor(
 }
 
 /** Returns true if this node would be a candidate if it were not drained. */
-export function isOnlyDrained({ reasons }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
+export function isExcludedOnlyByDrain({ reasons }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
   return reasons.some(
     (reason) =>
       reason.rule === "candidate-excluded" &&
       reason.node === nodeName &&
       isIneligibleReason(reason.reason) &&
-      isTroupeOnlyReason(reason.reason),
+      isReasonIgnoredByMetallb(reason.reason),
   )
 }
 

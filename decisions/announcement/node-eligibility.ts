@@ -43,7 +43,7 @@ export const hasDrainingTaint = (facts: NodeFacts): boolean =>
   isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
 
 /** Returns true if MetalLB's speakers ignore this reason, and still count the node as a candidate. */
-export const isTroupeOnlyReason = (reason: IneligibleReason): boolean =>
+export const isReasonIgnoredByMetallb = (reason: IneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is ineligible for this reason still works, and can answer until another takes over. */

@@ -80,7 +80,7 @@ export function resolvePolicies(
 }
 
 /** Returns the claims and the `spread` order that apply to an address. */
-export function getPrecedence(ip: Ip, policies: ActivePolicies | undefined): ElectionPrecedence {
+export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefined): ElectionPrecedence {
   if (policies === undefined) return {}
   const { facts } = policies
   const claims = policies.sticky ? facts.claims.get(hashAddress(ip)) : undefined

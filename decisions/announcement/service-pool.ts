@@ -1,5 +1,5 @@
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
-import type { Pool, Snapshot } from "../../config/snapshot.ts"
+import type { Pool, ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
@@ -15,7 +15,7 @@ export interface ServicePool extends Pool {
  */
 export function findServicePool(
   ips: readonly Ip[],
-  { pools }: Snapshot,
+  { pools }: ConfigurationSnapshot,
   labels: Readonly<Record<string, string>>,
 ): ServicePool | undefined {
   const parts = ips.flatMap((ip) => {

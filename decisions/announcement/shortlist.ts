@@ -9,9 +9,9 @@ import {
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { compareRanked, type RankedCandidate, toRankedCandidate } from "./election.ts"
-import { getPrecedence } from "./policies.ts"
+import { getElectionPrecedence } from "./policies.ts"
 import { resolveServiceAddresses } from "./service.ts"
-import { maxDeadAhead, maxAliveAhead } from "./failover-rank.ts"
+import { maxDeadSpeakersAhead, maxLiveSpeakersAhead } from "./failover-rank.ts"
 
 /**
  * The few nodes of a large cluster that decide an election. An election among them has the same leader and the same
@@ -50,16 +50,16 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   const pool = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : pool) {
     const ranked = rankedIn(context, node)
-    if (!isBefore(ranked, candidates[maxAliveAhead]) || !hasSpeaker(node, input.view)) continue
+    if (!isBefore(ranked, candidates[maxLiveSpeakersAhead]) || !hasSpeaker(node, input.view)) continue
     const reason = findExclusionIfAlive(node, context)
-    if (reason === "drain-command") insert(drained, ranked, maxDeadAhead)
+    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersAhead)
     else if (reason !== undefined) continue
-    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxAliveAhead + 1)
-    else insert(dead, ranked, maxDeadAhead)
+    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAhead + 1)
+    else insert(dead, ranked, maxDeadSpeakersAhead)
   }
-  const cutoff = candidates[maxAliveAhead]
+  const cutoff = candidates[maxLiveSpeakersAhead]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  const { claims, spread = [] } = getPrecedence(context.ips[0], context.policies)
+  const { claims, spread = [] } = getElectionPrecedence(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return { nodes: [...names].sort(), ...(cutoff && { cutoff }) }
 }

@@ -2,7 +2,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import { computeElectionDigest } from "./election.ts"
 
 /** One address with the policy `spread`. */
-export interface SpreadEntry {
+export interface SpreadPolicyAddress {
   readonly ip: Ip
   /** The nodes that the configuration allows, alive or not, sorted by name. */
   readonly fit: readonly string[]
@@ -19,7 +19,7 @@ export interface SpreadAssignment {
 }
 
 /** The distribution if no address has the policy `spread`. */
-export const noSpread: SpreadAssignment = { orders: new Map(), shares: new Map() }
+export const emptySpreadAssignment: SpreadAssignment = { orders: new Map(), shares: new Map() }
 
 type Loads = Map<string, number>
 
@@ -32,13 +32,13 @@ type Loads = Map<string, number>
  * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
  * the same nodes, the counts of two nodes differ by at most one.
  */
-export function distributeAddresses(entries: readonly SpreadEntry[]): SpreadAssignment {
+export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): SpreadAssignment {
   const places = new Map<Ip, string>()
   layOut(entries, ({ fit }) => fit, new Map(), places)
 
   const holders = new Map<Ip, string>()
   const loads: Loads = new Map()
-  const orphans: SpreadEntry[] = []
+  const orphans: SpreadPolicyAddress[] = []
   for (const entry of entries) {
     const place = places.get(entry.ip)
     if (place === undefined || !entry.candidates.includes(place)) orphans.push(entry)
@@ -64,8 +64,8 @@ export function distributeAddresses(entries: readonly SpreadEntry[]): SpreadAssi
 
 /** Places each address on one of its nodes, and updates `loads` and `into`. Addresses with more nodes are placed first. */
 function layOut(
-  entries: readonly SpreadEntry[],
-  nodesOf: (entry: SpreadEntry) => readonly string[],
+  entries: readonly SpreadPolicyAddress[],
+  nodesOf: (entry: SpreadPolicyAddress) => readonly string[],
   loads: Loads,
   into: Map<Ip, string>,
 ): void {
@@ -81,7 +81,12 @@ function layOut(
  * Places addresses that have the same nodes, so that the loads become even. Pairs of node and address are tried in the
  * order of their election hash, so a small change moves few addresses.
  */
-function level(entries: readonly SpreadEntry[], nodes: readonly string[], loads: Loads, into: Map<Ip, string>): void {
+function level(
+  entries: readonly SpreadPolicyAddress[],
+  nodes: readonly string[],
+  loads: Loads,
+  into: Map<Ip, string>,
+): void {
   const { full, extra } = levelFor(
     nodes.map((node) => loads.get(node) ?? 0),
     entries.length,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { hashAddress } from "../../cluster/node-meta.ts"
-import type { Snapshot } from "../../config/snapshot.ts"
+import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
@@ -48,7 +48,7 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
 }
 
 /** Returns true if a Service has to be decided again. `ips` and `shortlist` are from its last decision; `input` has the new view. */
-export function isAffected(
+export function isAffectedByViewChange(
   { nodes, promoted, addressTags }: ViewChange,
   { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: ElectionShortlist | undefined },
   input: ElectionInput,
@@ -112,7 +112,7 @@ const subnetsText = (subnets: NodeSubnets | undefined): string | undefined =>
   subnets && [subnets.isTruncated, ...subnets.list.map((subnet) => `${subnet.interface}=${subnet.prefix.text}`)].join()
 
 /** Lists each advertisement once, even if it selects many pools. */
-function advertisementsIn({ pools }: Snapshot) {
+function advertisementsIn({ pools }: ConfigurationSnapshot) {
   const distinct = <Named extends { readonly name: string }>(all: Iterable<Named>) => [
     ...new Map(Array.from(all, (one) => [one.name, one])).values(),
   ]

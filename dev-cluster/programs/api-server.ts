@@ -16,7 +16,7 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { loadCluster } from "../../kubernetes/client/load.ts"
 import { isInstalled } from "../../lab/run.ts"
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 import type { ApiCall } from "../roles.ts"
 import { buildAuditArguments, readAuditedCalls } from "./audit.ts"
 import { getProgramPath, missingProgramsReason } from "./build.ts"
@@ -210,12 +210,12 @@ const hasExited = (child: ChildProcess): boolean =>
 async function waitUntilReady(child: ChildProcess, directory: string, kubeconfig: string): Promise<boolean> {
   const certificate = path.join(directory, authority)
   const written = () => existsSync(certificate) && readFileSync(certificate, "utf8").includes("END CERTIFICATE")
-  await until("the API server's certificate", startWithinMs, async () => hasExited(child) || written())
+  await pollUntil("the API server's certificate", startWithinMs, async () => hasExited(child) || written())
   if (hasExited(child)) return false
   const cluster = await loadCluster({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
   try {
-    await until("the API server to be ready", startWithinMs, async () => {
+    await pollUntil("the API server to be ready", startWithinMs, async () => {
       const answer = await cluster.value.open({ verb: "get", path: "/readyz", resource: "readyz" })
       if (answer.ok) answer.value.destroy()
       return hasExited(child) || answer.ok

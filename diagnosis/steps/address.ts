@@ -11,7 +11,7 @@ import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
 import { failedCheck, passedCheck } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
-import { listServiceAddresses, formatList, deduplicate, conjugate } from "../text.ts"
+import { listServiceAddresses, formatList, deduplicate, selectSingularOrPlural } from "../text.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
 export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
@@ -293,7 +293,7 @@ function exhausted(
   })
   const full = lacking.filter(({ families }) => families.length === 0)
   const names = deduplicate((full.length > 0 ? full : lacking).map(({ pool }) => pool))
-  const subject = `${conjugate(names, "pool", "pools")} ${formatList(names)} ${conjugate(names, "has", "have")}`
+  const subject = `${selectSingularOrPlural(names, "pool", "pools")} ${formatList(names)} ${selectSingularOrPlural(names, "has", "have")}`
   const run = `kubectl -n ${installNamespace} edit ipaddresspool ${names[0] ?? ""}`
   if (full.length > 0)
     return { cause: "pool-full", reasons: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }

@@ -3,18 +3,21 @@ import type { ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
 import { failedCheck, passedCheck } from "../checks.ts"
-import { listServiceAddresses, formatList, describeSilentAddresses, deduplicate } from "../text.ts"
+import { listServiceAddresses, formatList, describeUnreachableAddresses, deduplicate } from "../text.ts"
 import { explainMissingInterface } from "./unannounced/layer2.ts"
 import { explainUnannounced } from "./unannounced/explain.ts"
 import { listCandidates } from "./unannounced/reasons.ts"
-import { explainCondition, explainSessionsDown } from "./sessions.ts"
+import { explainSessionDownCondition, explainSessionsDown } from "./sessions.ts"
 
 /** Checks that a node announces the Service. Layer 2 and BGP must both work, because they serve different clients. */
 export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined && bgp.length === 0)
     return [
-      failedCheck({}, { ...explainUnannounced(input), effect: describeSilentAddresses(listServiceAddresses(input)) }),
+      failedCheck(
+        {},
+        { ...explainUnannounced(input), effect: describeUnreachableAddresses(listServiceAddresses(input)) },
+      ),
     ]
   const byBgp = bgp.length === 0 ? [] : [checkSessions(input, plan)]
   if (layer2 === undefined) {
@@ -37,7 +40,7 @@ function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): ServiceC
   if (nextHops.length === 0 && first !== undefined) return failedCheck({}, explainSessionsDown(input, first))
   const condition = service.conditions?.[reachableCondition.type]
   if (first === undefined && condition?.status === reachableCondition.status && condition.reason === "NoSession")
-    return failedCheck({}, explainCondition(input, condition.message))
+    return failedCheck({}, explainSessionDownCondition(input, condition.message))
   const up = sessions.filter(({ state }) => state === "established")
   const peers = up.length > 0 ? up.map(({ peer }) => peer) : announced.bgp.flatMap((route) => route.peers)
   return passedCheck({}, `by ${formatList(nextHops.map(({ node }) => node))} to ${formatList(deduplicate(peers))}`)

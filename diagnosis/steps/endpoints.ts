@@ -8,9 +8,9 @@ import {
   listServiceAddresses,
   formatList,
   pluralize,
-  describeSilentAddresses,
+  describeUnreachableAddresses,
   deduplicate,
-  conjugate,
+  selectSingularOrPlural,
 } from "../text.ts"
 
 /** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port. */
@@ -59,7 +59,7 @@ function endpointFailure(
   const common = {
     effect: isPartial
       ? `is unreliable at ${formatList(listServiceAddresses(input))}`
-      : describeSilentAddresses(listServiceAddresses(input)),
+      : describeUnreachableAddresses(listServiceAddresses(input)),
     measured: `${all.length - bad.length} of ${all.length} accept connections from ${from} on port ${port}`,
     fix: [],
   }
@@ -99,7 +99,7 @@ function endpointFailure(
     return {
       ...common,
       cause: isPartial ? "some-endpoints-refuse" : "endpoints-refuse",
-      reasons: `${isPartial ? `${formatList(names)} ${conjugate(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
+      reasons: `${isPartial ? `${formatList(names)} ${selectSingularOrPlural(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
       candidates: [
         {
           text: "The application listens on another port than targetPort, or only on localhost",
@@ -113,7 +113,7 @@ function endpointFailure(
     ...common,
     cause: isPartial ? "some-endpoints-silent" : "endpoints-silent",
     certainty: "probable",
-    reasons: `${formatList(names)} ${conjugate(names, "does", "do")} not answer on port ${port}`,
+    reasons: `${formatList(names)} ${selectSingularOrPlural(names, "does", "do")} not answer on port ${port}`,
     candidates: [
       { text: "The Pod hangs or no longer exists", run: `kubectl -n ${namespace} describe pod ${pod}` },
       policy,

@@ -5,7 +5,7 @@ import type { PortObservation, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
   failedCheck,
-  isInapplicable,
+  isProbeInapplicable,
   notProbedCheck,
   passedCheck,
   getObservation,
@@ -17,11 +17,11 @@ import {
   listServiceAddresses,
   formatList,
   formatPorts,
-  describeSilentAddresses,
+  describeUnreachableAddresses,
   deduplicate,
   usesProtocol,
 } from "../text.ts"
-import { isFilteredOn } from "./return-path.ts"
+import { isDroppedByRpFilter } from "./return-path.ts"
 import { collectRouterProbes } from "./routes.ts"
 
 type Probe = PortObservation & { readonly from: string }
@@ -96,7 +96,7 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
           "next-hop",
           node,
           address,
-          prober === undefined || isInapplicable(input, prober, "nextHop") ? [] : [prober],
+          prober === undefined || isProbeInapplicable(input, prober, "nextHop") ? [] : [prober],
         ),
       ),
     ]
@@ -137,7 +137,7 @@ function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Diagnosis
   const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
   const icmp = unreachable === undefined ? "" : `, ICMP from ${unreachable.by}: ${unreachable.reason}`
   const common = {
-    effect: describeSilentAddresses([address]),
+    effect: describeUnreachableAddresses([address]),
     measured: `${symptom} (probed from ${from}${icmp})`,
     fix: [],
   }
@@ -212,7 +212,7 @@ function findSegmentProblem(
       .map((one) => nameOf(one.mac)),
   )
   if (working.length > 0) {
-    const isFiltered = isFilteredOn(input, node, nameOf(mac), source)
+    const isFiltered = isDroppedByRpFilter(input, node, nameOf(mac), source)
     const problem = isFiltered ? `the reverse path filter (rp_filter=1) drops traffic on` : "connections fail on"
     return {
       cause: "several-interfaces-answer",

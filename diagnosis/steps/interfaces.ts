@@ -4,7 +4,7 @@ import type { DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedInterface } from "../observations.ts"
 import { findAttachedInterfaces, listNodeInterfaces, findSubnet } from "../subnets.ts"
-import { formatList, describeSilentAddresses } from "../text.ts"
+import { formatList, describeUnreachableAddresses } from "../text.ts"
 
 type InterfaceProblem = Omit<DiagnosisFinding, "effect" | "measured">
 
@@ -15,7 +15,7 @@ export function findInterfaceProblem(
   address: string,
 ): DiagnosisFinding | undefined {
   const found = broadcastAddress(input, node, address) ?? unusableInterface(input, node, address)
-  return found && { ...found, effect: describeSilentAddresses([address]), measured: found.reasons }
+  return found && { ...found, effect: describeUnreachableAddresses([address]), measured: found.reasons }
 }
 
 function broadcastAddress(input: DiagnosisInput, node: string, address: string): InterfaceProblem | undefined {

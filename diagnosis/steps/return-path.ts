@@ -6,7 +6,7 @@ import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../ob
 import type { ProbePlan } from "../plan.ts"
 import {
   failedCheck,
-  isInapplicable,
+  isProbeInapplicable,
   notProbedCheck,
   passedCheck,
   getObservation,
@@ -27,7 +27,7 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
   )
     return [unknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
-    if (isInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
+    if (isProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
     const observation = getObservation(input, node, "returnPath")
     if (observation === undefined) return notProbedCheck(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
@@ -70,7 +70,7 @@ const routeTo = ({ sources }: IngressInterface, client: string): SourceRoute | u
   sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if a strict reverse path filter on that interface drops packets from `source`. */
-export const isFilteredOn = (input: DiagnosisInput, node: string, name: string, source: string): boolean =>
+export const isDroppedByRpFilter = (input: DiagnosisInput, node: string, name: string, source: string): boolean =>
   (getObservation(input, node, "returnPath")?.arriving ?? []).some(
     (link) => link.interface === name && link.rpFilter === 1 && routeTo(link, source)?.accepted === false,
   )

@@ -3,8 +3,15 @@ import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { RouterObservation } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failedCheck, isInapplicable, notProbedCheck, passedCheck, getObservation, untestableCheck } from "../checks.ts"
-import { listServiceAddresses, describeSilentAddresses, deduplicate, usesProtocol } from "../text.ts"
+import {
+  failedCheck,
+  isProbeInapplicable,
+  notProbedCheck,
+  passedCheck,
+  getObservation,
+  untestableCheck,
+} from "../checks.ts"
+import { listServiceAddresses, describeUnreachableAddresses, deduplicate, usesProtocol } from "../text.ts"
 
 /** The probes of one address that went through one router. */
 export interface RouterProbes {
@@ -45,7 +52,9 @@ export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): rea
 /** Checks that each router has a route to each address. An established session does not prove that. */
 export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const missing = probersOf(plan)
-    .filter((node) => getObservation(input, node, "routers") === undefined && !isInapplicable(input, node, "routers"))
+    .filter(
+      (node) => getObservation(input, node, "routers") === undefined && !isProbeInapplicable(input, node, "routers"),
+    )
     .map((node) => notProbedCheck(input, node, "routers", {}))
   const checks = collectRouterProbes(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
@@ -66,7 +75,7 @@ function noRoute({ address, peer, router, unreachable }: RouterObservation): Dia
   return {
     cause: "router-has-no-route",
     certainty: isCertain ? "certain" : "probable",
-    effect: describeSilentAddresses([address]),
+    effect: describeUnreachableAddresses([address]),
     reasons: `${peer} ${isCertain ? "has no" : "probably has no working"} route to the address, although the BGP session is up`,
     measured: `${unreachable?.by} replies with an ICMP error (${unreachable?.reason})`,
     candidates: [

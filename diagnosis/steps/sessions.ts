@@ -10,7 +10,7 @@ import {
   type SessionCause,
   describeMissingSession,
 } from "../session-error.ts"
-import { listServiceAddresses, pluralize, describeSilentAddresses } from "../text.ts"
+import { listServiceAddresses, pluralize, describeUnreachableAddresses } from "../text.ts"
 
 type SessionFinding = SessionCause & Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
@@ -33,7 +33,7 @@ export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): 
     ...finding,
     effect:
       announced.layer2 === undefined
-        ? describeSilentAddresses(listServiceAddresses(input))
+        ? describeUnreachableAddresses(listServiceAddresses(input))
         : "is announced by layer 2 only",
     measured: `0 of ${pluralize(sessions.length, "BGP session")} established${since}`,
     reasons: describeMissingSession(session, finding),
@@ -46,10 +46,10 @@ export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): 
 }
 
 /** Builds the finding from the Service's condition, for a user who may not read the state of BGP sessions. */
-export const explainCondition = (input: DiagnosisInput, line: string): DiagnosisFinding => ({
+export const explainSessionDownCondition = (input: DiagnosisInput, line: string): DiagnosisFinding => ({
   cause: "bgp-session-down",
   certainty: "probable",
-  effect: describeSilentAddresses(listServiceAddresses(input)),
+  effect: describeUnreachableAddresses(listServiceAddresses(input)),
   reasons: line.slice(line.indexOf(": ") + 2),
   measured: "the speakers report that no BGP session is established",
   fix: [{ text: "Show the sessions", run: "troupe status bgp" }],

@@ -9,7 +9,7 @@ import type { DiagnosisInput } from "../input.ts"
 import type { ResolutionObservation } from "../observations.ts"
 import { getObservation } from "../checks.ts"
 import { findAttachedInterfaces } from "../subnets.ts"
-import { formatList, pluralize, describeSilentAddresses, deduplicate } from "../text.ts"
+import { formatList, pluralize, describeUnreachableAddresses, deduplicate } from "../text.ts"
 
 /** One node's attempt to resolve one address on one interface. */
 export type ResolutionAttempt = ResolutionObservation & { readonly node: string }
@@ -23,7 +23,7 @@ export function explainUnansweredRequests(
   address: string,
   attempts: readonly ResolutionAttempt[],
 ): DiagnosisFinding {
-  const [protocol, effect] = [getNeighborProtocol(address), describeSilentAddresses([address])]
+  const [protocol, effect] = [getNeighborProtocol(address), describeUnreachableAddresses([address])]
   const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
   const links = formatList(deduplicate(attempts.map((one) => one.interface)))
   const measured = `${nodes} got no ${protocol} reply on ${links}`
@@ -157,7 +157,7 @@ function losses({ installNamespace }: DiagnosisInput, leader: string, address: s
       ...common,
       cause: "arp-unanswered",
       certainty: "probable",
-      effect: describeSilentAddresses([address]),
+      effect: describeUnreachableAddresses([address]),
       reasons: `${protocol} requests get no reply from ${leader}`,
       candidates: [antiSpoofing, firewall, speaker],
     },

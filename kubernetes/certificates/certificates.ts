@@ -14,6 +14,6 @@ export interface Certificates {
 
 /** The keys of the certificate Secret, as in MetalLB. */
 export const secretFiles = ["ca.crt", "ca.key", "tls.crt", "tls.key"] as const
-export type SecretFile = (typeof secretFiles)[number]
+export type CertificateFileName = (typeof secretFiles)[number]
 
 export const dayMs = 24 * 60 * 60 * 1000

@@ -4,7 +4,7 @@ import type { Cluster } from "../client/cluster.ts"
 import { type ApiFailure, isNotFound } from "../client/failure.ts"
 import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
 import type { ClientLog } from "../client/log.ts"
-import { type Certificates, type SecretFile, secretFiles } from "./certificates.ts"
+import { type Certificates, type CertificateFileName, secretFiles } from "./certificates.ts"
 import { issueCertificatesInSubprocess, issueServerCertificateInSubprocess } from "./subprocess.ts"
 import { describeCertificateReason, checkCertificates, type CertificatePems } from "./verdict.ts"
 
@@ -64,7 +64,7 @@ function pemsOf(secret: JsonObject | undefined): CertificatePems {
 }
 
 function certificatesOf(pems: CertificatePems): Certificates {
-  const pair = (cert: SecretFile, key: SecretFile) => ({
+  const pair = (cert: CertificateFileName, key: CertificateFileName) => ({
     cert: pems[cert] ?? "",
     key: new SecretText(pems[key] ?? ""),
   })
@@ -78,7 +78,7 @@ function withCertificates(
   name: string,
   { ca, server }: Certificates,
 ): JsonObject {
-  const files: Readonly<Record<SecretFile, string>> = {
+  const files: Readonly<Record<CertificateFileName, string>> = {
     "ca.crt": ca.cert,
     "ca.key": ca.key.reveal(),
     "tls.crt": server.cert,

@@ -1,8 +1,8 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto"
-import { dayMs, type SecretFile } from "./certificates.ts"
+import { dayMs, type CertificateFileName } from "./certificates.ts"
 
 /** PEM files by name. An empty file counts as missing. */
-export type CertificatePems = Readonly<Partial<Record<SecretFile, string>>>
+export type CertificatePems = Readonly<Partial<Record<CertificateFileName, string>>>
 
 /** Which certificates must be renewed. */
 export interface CertificateVerdict {
@@ -13,7 +13,7 @@ export interface CertificateVerdict {
 
 type CertificateFile = "ca.crt" | "tls.crt"
 export type CertificateReason =
-  | { readonly kind: "missing" | "unreadable"; readonly file: SecretFile }
+  | { readonly kind: "missing" | "unreadable"; readonly file: CertificateFileName }
   | {
       readonly kind: "not-yet-valid" | "expires-soon" | "expired"
       readonly file: CertificateFile
@@ -57,7 +57,7 @@ export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs:
 
 function read(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key" | "tls.key", nowMs: number) {
   const reasons: CertificateReason[] = []
-  const parse = <T>(file: SecretFile, parser: (pem: string) => T): T | undefined => {
+  const parse = <T>(file: CertificateFileName, parser: (pem: string) => T): T | undefined => {
     const pem = pems[file] ?? ""
     if (pem === "") return void reasons.push({ kind: "missing", file })
     try {

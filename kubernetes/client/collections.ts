@@ -32,16 +32,16 @@ export const secretCollection = (namespace: string): Collection => core("secrets
 export const configMapCollection = (namespace: string): Collection => core("configmaps", "ConfigMap", namespace)
 
 /** Returns the collection of a resource in all namespaces, or of a cluster-scoped one. */
-export const clusterWide = (apiVersion: string, resource: string, kind: string): Collection => ({
+export const clusterWideCollection = (apiVersion: string, resource: string, kind: string): Collection => ({
   path: `/${apiVersion.includes("/") ? "apis" : "api"}/${apiVersion}/${resource}`,
   resource,
   kind,
   apiVersion,
 })
 
-export const daemonSets = clusterWide("apps/v1", "daemonsets", "DaemonSet")
-export const deployments = clusterWide("apps/v1", "deployments", "Deployment")
-export const crdCollection = clusterWide(
+export const daemonSetCollection = clusterWideCollection("apps/v1", "daemonsets", "DaemonSet")
+export const deploymentCollection = clusterWideCollection("apps/v1", "deployments", "Deployment")
+export const crdCollection = clusterWideCollection(
   "apiextensions.k8s.io/v1",
   "customresourcedefinitions",
   "CustomResourceDefinition",

@@ -10,7 +10,7 @@ export const getHomeKubeconfigPath = (): string => path.join(homedir(), ".kube",
  * Finds the default configuration: the files of `$KUBECONFIG`, the Pod's ServiceAccount, or `~/.kube/config`. `root` is
  * a path prefix for tests.
  */
-export function findDefaultConfig(root = ""): readonly string[] | "pod" | undefined {
+export function findDefaultKubeconfig(root = ""): readonly string[] | "pod" | undefined {
   const named = (process.env["KUBECONFIG"] ?? "").split(path.delimiter).filter((file) => file !== "")
   if (named.length > 0) {
     // Missing files are ignored, unless all are missing.

@@ -2,7 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 
 /** Whether this controller may get, create and update the Lease. `reason` is the API server's message. */
-export type LeaseAccess = { readonly yes: true } | { readonly yes: false; readonly reason: string }
+export type LeasePermission = { readonly yes: true } | { readonly yes: false; readonly reason: string }
 
 /**
  * Checks the rights to get, create and update the Lease by dry runs. An error means that the result is unknown, and the
@@ -12,7 +12,7 @@ export async function mayHoldLease(
   cluster: Pick<Cluster, "request">,
   { namespace, name }: { readonly namespace: string; readonly name: string },
   signal: AbortSignal,
-): Promise<Result<LeaseAccess, string>> {
+): Promise<Result<LeasePermission, string>> {
   const collection = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`
   const body = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec: {} }
   const query = { dryRun: "All" }

@@ -5,7 +5,7 @@ import type { ClusterLogin } from "./login.ts"
 import { loadPlainLogin } from "./plain-kubeconfig.ts"
 import { loadServiceAccountLogin } from "./service-account.ts"
 import { systemClock, type ClientClock } from "./time.ts"
-import { getHomeKubeconfigPath, findDefaultConfig } from "./default-config.ts"
+import { getHomeKubeconfigPath, findDefaultKubeconfig } from "./default-config.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
 export interface LoadOptions {
@@ -45,7 +45,7 @@ interface Found {
 
 async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promise<Result<Found, string>> {
   if (kubeconfig !== undefined) return byKubeconfig([kubeconfig], context)
-  const defaultFiles = findDefaultConfig(root)
+  const defaultFiles = findDefaultKubeconfig(root)
   if (defaultFiles === "pod") {
     const from = "the Pod's service account"
     if (context !== undefined) return err(`${from} has no context "${context}"; only a kubeconfig has contexts`)

@@ -1,4 +1,4 @@
-import { type WorkCounts, createWorkMeter, type WorkResult } from "../../common/work-meter.ts"
+import { type WorkQueueCounts, createWorkQueueMeter, type WorkResult } from "../../common/work-meter.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiFailure } from "./failure.ts"
 import type { ClientLog } from "./log.ts"
@@ -31,7 +31,7 @@ export interface ReconcilerCounts {
   readonly writes: number
   readonly retries: number
   readonly workers: number
-  readonly work: WorkCounts
+  readonly work: WorkQueueCounts
 }
 
 export type ReconcileResult =
@@ -82,7 +82,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   const failing = new Set<string>()
   const reasons = new Set<string>()
   const counts = { rounds: 0, writes: 0, retries: 0 }
-  const meter = createWorkMeter(() => time.monotonicMs())
+  const meter = createWorkQueueMeter(() => time.monotonicMs())
   let stopped = false
   let current = new AbortController()
 

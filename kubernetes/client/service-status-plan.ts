@@ -5,7 +5,7 @@ import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } f
 
 /** This file plans the writes of ServiceL2Status and ServiceBGPStatus objects. */
 
-export type StatusKind = DesiredServiceStatuses["kind"]
+export type ServiceStatusKind = DesiredServiceStatuses["kind"]
 
 export const statusLabels = {
   node: "metallb.io/node",
@@ -35,7 +35,7 @@ export interface StatusPlan {
 }
 
 export interface DesiredStatusObject {
-  readonly kind: StatusKind
+  readonly kind: ServiceStatusKind
   readonly nodeName: string
   readonly service: ServiceKey
   /**
@@ -94,7 +94,7 @@ export function buildStatusFields({ kind, nodeName, service, list = [] }: Desire
 }
 
 /** Parses a status object. Returns undefined if one of its three labels is missing. */
-export function parseStatusObject(kind: StatusKind, object: JsonObject): StatusObject | undefined {
+export function parseStatusObject(kind: ServiceStatusKind, object: JsonObject): StatusObject | undefined {
   const metadata = getObjectAt(object, "metadata")
   const labels = asStringMap(metadata["labels"])
   const [node, name, namespace] = [labels[statusLabels.node], labels[statusLabels.name], labels[statusLabels.namespace]]

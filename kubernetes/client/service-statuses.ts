@@ -18,7 +18,7 @@ import {
   planStatus,
   isSameList,
   buildStatusFields,
-  type StatusKind,
+  type ServiceStatusKind,
   statusLabels,
   type StatusObject,
   parseStatusObject,
@@ -27,7 +27,7 @@ import {
 import type { ClientClock } from "./time.ts"
 
 export interface ServiceStatusesOptions {
-  readonly kind: StatusKind
+  readonly kind: ServiceStatusKind
   readonly cluster: Cluster
   readonly namespace: string
   readonly ownPod: PodOwnerLookup

@@ -24,7 +24,7 @@ export function convertBGPPeer<Peer extends object>(peer: Peer, version: string)
 }
 
 /** Conversion functions by CRD name. */
-export const conversions = { [`bgppeers.${metallbApiGroup}`]: convertBGPPeer }
+export const convertersByCrdName = { [`bgppeers.${metallbApiGroup}`]: convertBGPPeer }
 
 function converted(peer: Fields, version: string): Fields {
   const apiVersion = `${metallbApiGroup}/${version}`

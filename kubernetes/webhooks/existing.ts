@@ -7,7 +7,7 @@ import { toNodeFacts } from "../client/facts/cluster.ts"
 import { configurationCollections } from "../client/facts/configuration.ts"
 import { toResourceFacts } from "../client/facts/resource.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../client/json.ts"
-import type { ReviewInput } from "./review.ts"
+import type { ExistingResourceListName } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
@@ -21,11 +21,11 @@ const maxPages = 200
 export async function readExistingResources(
   cluster: Cluster,
   namespace: string,
-  needed: readonly ReviewInput[],
+  needed: readonly ExistingResourceListName[],
 ): Promise<Result<Partial<ConfigurationFacts>, string>> {
   const collections = { ...configurationCollections(namespace), nodes: nodeCollection }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<ReviewInput, unknown>> = {}
+  const found: Partial<Record<ExistingResourceListName, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
@@ -36,7 +36,12 @@ export async function readExistingResources(
   return ok(found as Partial<ConfigurationFacts>)
 }
 
-function failure(name: ReviewInput, needed: readonly ReviewInput[], kind: string, inner: string): string {
+function failure(
+  name: ExistingResourceListName,
+  needed: readonly ExistingResourceListName[],
+  kind: string,
+  inner: string,
+): string {
   if (needed.includes("peers")) return `failed to get existing ${kind} objects: ${inner}`
   return `${inner}\nfailed to get existing ${name === "l2Advertisements" ? "v1beta1.L2Advertisement" : kind} objects`
 }

@@ -20,7 +20,10 @@ export type ReviewResult =
   | { readonly decision: "denied"; readonly text: string }
 
 /** A list in `ConfigurationFacts` that a review may need. */
-export type ReviewInput = Exclude<keyof ConfigurationFacts, "bfdProfiles" | "passwordSecrets" | "namespaces">
+export type ExistingResourceListName = Exclude<
+  keyof ConfigurationFacts,
+  "bfdProfiles" | "passwordSecrets" | "namespaces"
+>
 
 const allowed: ReviewResult = { decision: "allowed", warnings: [] }
 const denied = (text: string): ReviewResult => ({ decision: "denied", text })
@@ -28,7 +31,7 @@ const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
 /** The lists that each kind is validated together with. */
-const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, readonly ReviewInput[]>> = {
+const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, readonly ExistingResourceListName[]>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],
   BGPAdvertisement: ["bgpAdvertisements", "pools", "nodes"],
@@ -40,7 +43,7 @@ const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, readonly 
 export function prepareReview(
   { kind, operation, namespace }: ReviewRequest,
   installNamespace: string,
-): { readonly review: ReviewResult } | { readonly needed: readonly ReviewInput[] } {
+): { readonly review: ReviewResult } | { readonly needed: readonly ExistingResourceListName[] } {
   // Objects in other namespaces are never read, so only their creation is denied.
   if (operation === "CREATE" && namespace !== installNamespace)
     return { review: denied(`resource must be created in ${installNamespace} namespace`) }

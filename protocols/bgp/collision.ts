@@ -2,7 +2,7 @@ import { ipToNumber } from "../ip.ts"
 import type { Session, State } from "./session.ts"
 
 /** Which of two connections to a peer to keep. It is `both` while that cannot be decided. */
-export type Collision = "both" | "first" | "second"
+export type CollisionResolution = "both" | "first" | "second"
 
 const unconnected: ReadonlySet<State> = new Set(["idle", "active"])
 
@@ -11,7 +11,7 @@ const unconnected: ReadonlySet<State> = new Set(["idle", "active"])
  * Otherwise, once both OPENs are accepted, the connection opened by the higher BGP identifier wins, or on a tie by the
  * higher AS number (RFC 6286 §2.3). `firstByPeer` is true if the peer also opened the first connection, and has thus abandoned it.
  */
-export function resolveCollision(first: Session, second: Session, firstByPeer: boolean): Collision {
+export function resolveCollision(first: Session, second: Session, firstByPeer: boolean): CollisionResolution {
   if (first.state === "established") return "first"
   if (unconnected.has(first.state) || firstByPeer || second.state === "established") return "second"
   if (second.state !== "open-confirm" || first.state === "open-sent") return "both"

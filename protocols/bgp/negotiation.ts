@@ -30,14 +30,14 @@ export interface NegotiatedParameters {
   /** The negotiated kind of route refresh (RFC 2918, RFC 7313). */
   readonly routeRefresh: "no" | "plain" | "enhanced"
   /** The negotiated graceful restart parameters. Absent if the peer removes our routes when the session ends. */
-  readonly gracefulRestart?: NegotiatedRestart
+  readonly gracefulRestart?: NegotiatedGracefulRestart
   /** True if the peer expects an End-of-RIB marker after the initial routes. */
   readonly endOfRib: boolean
   readonly peerIdentifier: Ip
 }
 
 /** Graceful restart parameters. The peer keeps our routes while we restart (RFC 4724). */
-export interface NegotiatedRestart {
+export interface NegotiatedGracefulRestart {
   /** The Restart Time that we advertised. */
   readonly seconds: number
   /** True if the peer also keeps the routes after a NOTIFICATION other than Hard Reset (RFC 8538). */

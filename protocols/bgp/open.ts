@@ -26,14 +26,14 @@ export interface CapabilityOffer {
   readonly routeRefresh?: boolean
   /** Offers messages of up to 65535 octets (RFC 8654). */
   readonly extendedMessage?: boolean
-  readonly gracefulRestart?: OfferedRestart
+  readonly gracefulRestart?: OfferedGracefulRestart
 }
 
 /**
  * The graceful restart capability to advertise (RFC 4724 §3). The Notification bit (RFC 8538) and the Forwarding State
  * bits are always set.
  */
-export interface OfferedRestart {
+export interface OfferedGracefulRestart {
   /** How long the peer may keep our routes after the session ends. At most 4095. */
   readonly seconds: number
   /** The Restart State bit. */

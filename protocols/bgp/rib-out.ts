@@ -24,7 +24,7 @@ interface OutAttributes {
 export type SentRoutes = ReadonlyMap<string, string>
 
 /** The session parameters that affect outgoing routes. */
-export interface RouteContext extends AttributeContext {
+export interface RibOutContext extends AttributeContext {
   readonly myASN: number
   readonly peerASN: number
   readonly nextHops: Readonly<Record<Family, NextHop>>
@@ -85,7 +85,7 @@ export interface RibOutUpdate {
 export function diffRibOut(
   groups: readonly RibOutGroup[],
   sent: SentRoutes,
-  context: RouteContext,
+  context: RibOutContext,
   whole?: RibBaseline,
 ): RibDiff {
   const quick = whole === undefined ? undefined : differenceFrom(whole, groups, sent, context)
@@ -96,7 +96,7 @@ function differenceFrom(
   { groups: before, wanted }: RibBaseline,
   groups: readonly RibOutGroup[],
   sent: SentRoutes,
-  context: RouteContext,
+  context: RibOutContext,
 ): RibDiff | undefined {
   // A full comparison is cheaper when most routes are withdrawn.
   if (2 * countOf(groups) < wanted) return undefined
@@ -121,7 +121,7 @@ function differenceFrom(
   return { ...rest, wanted: total, ...(whole === undefined ? {} : { whole: { groups, wanted: total } }) }
 }
 
-function differenceOfAll(groups: readonly RibOutGroup[], sent: SentRoutes, context: RouteContext): RibDiff {
+function differenceOfAll(groups: readonly RibOutGroup[], sent: SentRoutes, context: RibOutContext): RibDiff {
   const wanted = wantedIn(groups)
   const byKeyed = new Map<Keyed, Map<Family, Group | Omission>>()
   /** Prefixes that are not advertised. */
@@ -164,7 +164,7 @@ function groupOf(
   groups: Map<Keyed, Map<Family, Group | Omission>>,
   keyed: Keyed,
   { family }: Prefix,
-  context: RouteContext,
+  context: RibOutContext,
 ): Group | Omission {
   let families = groups.get(keyed)
   if (families === undefined) groups.set(keyed, (families = new Map()))
@@ -187,7 +187,7 @@ function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<
  * Lazily builds the UPDATEs for a diff. Announcements come first, so an address that moves into an aggregate stays
  * reachable. A changed route is withdrawn implicitly (RFC 4271 §3.1).
  */
-export function* buildUpdates(diff: RibDiff, context: RouteContext): Generator<RibOutUpdate> {
+export function* buildUpdates(diff: RibDiff, context: RibOutContext): Generator<RibOutUpdate> {
   for (const group of diff.announce) {
     for (const packed of packUpdates([group], context, context.limit)) yield { ...packed, key: group.key }
   }
@@ -268,7 +268,7 @@ function attributeKey({ localPref, communities, med, prepend }: OutAttributes): 
 }
 
 /** Returns an empty group with these attributes, or the reason why they cannot be advertised. */
-function groupFor(route: Keyed, family: Family, context: RouteContext): Group | Omission {
+function groupFor(route: Keyed, family: Family, context: RibOutContext): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}
   if (hop.kind === "unreachable") return { reasons: hop.reasons }
@@ -292,7 +292,7 @@ function groupFor(route: Keyed, family: Family, context: RouteContext): Group | 
 function attributesOf(
   { localPref, med, prepend = 0 }: OutAttributes,
   communities: Communities,
-  { myASN, peerASN, fourOctet }: RouteContext,
+  { myASN, peerASN, fourOctet }: RibOutContext,
 ): PathAttributes {
   const internal = myASN === peerASN
   const asns = Array.from({ length: 1 + Math.min(prepend, prependLimit) }, () => myASN)

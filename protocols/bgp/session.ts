@@ -39,14 +39,14 @@ export interface SessionConfig {
   /** The BGP identifier for an IPv6 connection if no other is available. */
   readonly fallbackId?: Ip
   /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
-  readonly offer?: SessionOffer
+  readonly offer?: SessionCapabilityOffer
   /** If set, the session waits in `active` for the peer to connect (RFC 4271 §8.1.1, PassiveTcpEstablishment). */
   readonly passive?: true
   /** Reconnect backoff: immediate at first, then `firstMs`, doubling up to `maxMs`, minus jitter. */
   readonly retry: { readonly firstMs: number; readonly maxMs: number }
 }
 
-export type SessionOffer = Omit<CapabilityOffer, "gracefulRestart"> & {
+export type SessionCapabilityOffer = Omit<CapabilityOffer, "gracefulRestart"> & {
   readonly gracefulRestart?: { readonly seconds: number }
 }
 

@@ -24,7 +24,7 @@ export const nodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
  * The minimum, maximum and current protocol version, then the same for the application. Every MetalLB speaker sends these values.
  * A list of fewer than six bytes crashes memberlist 0.5.1, so no other list is ever sent.
  */
-export const versionBytes: Uint8Array = Uint8Array.of(1, 5, 2, 0, 0, 0)
+export const memberlistVersionBytes: Uint8Array = Uint8Array.of(1, 5, 2, 0, 0, 0)
 
 /** The size limits of gossip messages. */
 export const memberlistLimits = {

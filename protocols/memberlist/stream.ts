@@ -45,16 +45,19 @@ export type StreamDecodeError =
   | { readonly kind: "too-many-pieces" }
 
 export const encodeStream = (message: StreamMessage, wrapping: StreamEncodingOptions): Uint8Array =>
-  wrapStream(packStream(message, wrapping.compress), wrapping)
+  encryptAndLabelStream(encodeAndCompressStream(message, wrapping.compress), wrapping)
 
 /** Encodes and compresses a message. This is the expensive step, and its result can be cached. */
-export function packStream(message: StreamMessage, compress: boolean): Uint8Array {
+export function encodeAndCompressStream(message: StreamMessage, compress: boolean): Uint8Array {
   const plain = encodeStreamMessage(message)
   return compress ? encodeCompressed(plain) : plain
 }
 
-/** Encrypts and labels the result of `packStream`, as `wrapping` selects. */
-export function wrapStream(packed: Uint8Array, wrapping: Omit<StreamEncodingOptions, "compress">): Uint8Array {
+/** Encrypts and labels the result of `encodeAndCompressStream`, as `wrapping` selects. */
+export function encryptAndLabelStream(
+  packed: Uint8Array,
+  wrapping: Omit<StreamEncodingOptions, "compress">,
+): Uint8Array {
   const { direction, label, sealing } = wrapping
   const header = direction === "request" ? encodeLabel(label) : new Uint8Array()
   if (!sealing) return Buffer.concat([header, packed])

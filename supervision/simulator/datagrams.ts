@@ -4,7 +4,7 @@ import type { SimulatedSegments } from "./segment.ts"
 import type {
   DatagramBinding,
   DatagramHandlers,
-  DatagramPort,
+  DatagramSocketApi,
   DatagramSocket,
   Endpoint,
   NetworkInterface,
@@ -17,7 +17,7 @@ interface Socket {
   readonly on: DatagramHandlers
 }
 
-/** Simulates `DatagramPort`. Hosts are one hop apart, so the TTL does not change. */
+/** Simulates `DatagramSocketApi`. Hosts are one hop apart, so the TTL does not change. */
 export class SimulatedDatagrams {
   readonly #fabric: SimulatedFabric
   readonly #segments: SimulatedSegments
@@ -28,7 +28,7 @@ export class SimulatedDatagrams {
     this.#segments = segments
   }
 
-  port(host: SimulatedHost): DatagramPort {
+  port(host: SimulatedHost): DatagramSocketApi {
     return {
       open: (at, on) => {
         const key = `${host.name} ${at.address} ${at.port} ${at.interface ?? ""}`

@@ -1,7 +1,7 @@
 import { isIPv6 } from "node:net"
 import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
-import type { Cancel, NetworkInterface, PacketFilter, PacketHandlers, PacketPort } from "../environment.ts"
+import type { Cancel, NetworkInterface, PacketFilter, PacketHandlers, PacketSocketApi } from "../environment.ts"
 
 export interface SimulatedInterface {
   readonly name: string
@@ -62,7 +62,7 @@ export class SimulatedSegments {
       this.#fabric.schedule.defer(nic.host.process, "interfaces changed", changed)
   }
 
-  port(host: SimulatedHost): PacketPort {
+  port(host: SimulatedHost): PacketSocketApi {
     const nics = () => this.#nics.get(host.name) ?? []
     return {
       interfaces: () => ({ ok: true, value: nics().map(describe) }),

@@ -1,6 +1,6 @@
 import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
-import type { Endpoint, Network, UdpHandlers, UdpPort } from "../environment.ts"
+import type { Endpoint, Network, UdpHandlers, BoundUdpSocket } from "../environment.ts"
 
 interface Socket {
   readonly host: SimulatedHost
@@ -30,7 +30,7 @@ export class SimulatedUdp {
       const socket: Socket = { host, process: host.process, on }
       this.#sockets.set(key, socket)
       const isOpen = () => this.#sockets.get(key) === socket && !socket.process.isDead
-      const value: UdpPort = {
+      const value: BoundUdpSocket = {
         local,
         send: (bytes, to) => {
           const source = this.#fabric.sourceOf(host, at.address, to.address)

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 import { curl } from "../../lab/client.ts"
 import type { LabLayout } from "../../lab/layout.ts"
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 
 /** Returns the node that serves each address with the client's current neighbor cache, or "none". */
 export function servingNodes(layout: LabLayout, ips: readonly string[]): Promise<string[]> {
@@ -36,7 +36,7 @@ export async function measureOutageMs(
   const awaitReplies = async (count: number) => {
     const sinceMs = Date.now()
     for (const { ip, repliesMs } of pings)
-      await until(`replies from ${ip}`, 30_000, async () => repliesMs.filter((ms) => ms > sinceMs).length >= count)
+      await pollUntil(`replies from ${ip}`, 30_000, async () => repliesMs.filter((ms) => ms > sinceMs).length >= count)
   }
   try {
     await awaitReplies(1)

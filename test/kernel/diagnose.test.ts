@@ -4,7 +4,7 @@ import test from "ava"
 import { addService, waitForSpeakersToAgree } from "../../lab/actions.ts"
 import { type Lab, startLab } from "../../lab/lab.ts"
 import { createLabLayout as layoutOf, nodeAsn, routerAsn } from "../../lab/layout.ts"
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 import { bgp, layer2, peer, pool } from "../e2e/diagnose/broken-services.ts"
 import { diagnoseLab } from "../e2e/diagnose/diagnose-lab.ts"
 import { servingNodes } from "./client.ts"
@@ -29,7 +29,7 @@ test.serial("a VLAN without node addresses raises no alarm, until the announcing
   await lab.kube.apply(pool("vlan", "203.0.113.200/32"))
   await lab.kube.apply(layer2("vlan", { interfaces: ["eth0.100"], nodeSelectors }))
   const address = await addService(lab, "vlan", "vlan")
-  await until("an answer", 30_000, async () => (await servingNodes(layout, [address])).includes("node-1"))
+  await pollUntil("an answer", 30_000, async () => (await servingNodes(layout, [address])).includes("node-1"))
   const healthy = await diagnose("vlan")
   t.is(healthy?.state, "works", healthy?.line)
 
@@ -59,7 +59,7 @@ test.serial(
     const withPassword = (password: string) =>
       peer("red", { peerASN: routerAsn, peerAddress: "10.200.0.1", vrf: "red", password })
     const untilNextHops = (count: number) =>
-      until(
+      pollUntil(
         `${count} next hops`,
         60_000,
         async () => (await shell(router, "ip route show 198.51.100.1")).split("via").length === count + 1,

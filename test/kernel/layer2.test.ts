@@ -7,7 +7,7 @@ import { getNodeHost, type Lab, startLab } from "../../lab/lab.ts"
 import { type Host, createLabLayout as layoutOf } from "../../lab/layout.ts"
 import { setSysctls } from "../../lab/network.ts"
 import { buildLayer2Pool } from "../../lab/objects.ts"
-import { until } from "../../lab/wait.ts"
+import { pollUntil } from "../../lab/wait.ts"
 import { measureOutageMs, servingNodes } from "./client.ts"
 import { addVlan, bondNodes, cards, raiseVlan, setCables, shell, vlanPool } from "./wiring.ts"
 
@@ -50,7 +50,7 @@ async function addService(name: string, pool: readonly string[], device: string)
     await lab.kube.apply(object.kind === "L2Advertisement" ? { ...object, spec } : object)
   const { ipv4, ipv6 } = await addDualStackService(lab, name, name)
   await sleep(announcementsMs)
-  const leader = await until(`an answer from ${ipv4}`, 30_000, async () =>
+  const leader = await pollUntil(`an answer from ${ipv4}`, 30_000, async () =>
     (await servingNodes(layout, [ipv4])).find((node) => node !== "none"),
   )
   return { ips: [ipv4, ipv6], leader: getNodeHost(layout, leader) }
@@ -59,7 +59,7 @@ async function addService(name: string, pool: readonly string[], device: string)
 /** Waits until the client's cache points to the leader, without flushing it. */
 function awaitLeader({ ips, leader }: Service, timeoutMs: number): Promise<boolean> {
   const isServed = async () => (await servingNodes(layout, ips)).every((node) => node === leader.name)
-  return until(`${leader.name} to serve ${ips.join(" and ")}`, timeoutMs, isServed, 500)
+  return pollUntil(`${leader.name} to serve ${ips.join(" and ")}`, timeoutMs, isServed, 500)
 }
 
 async function awaitSteadyState(service: Service): Promise<void> {

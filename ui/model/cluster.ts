@@ -12,7 +12,7 @@ import { buildViewModel } from "./build-view-model.ts"
 import { formatLabTitle } from "../../admin/connect/local-labs.ts"
 import { getIngressAddresses, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
 
-export interface FollowOptions {
+export interface FollowClusterOptions {
   readonly place: ClusterSelection
   readonly scope: ServiceScope
   /** Troupe's namespace. */
@@ -38,7 +38,7 @@ export interface FollowedCluster {
 /** Watches a cluster with the user's rights, and calls `changed` after each change. */
 export function followCluster(
   cluster: Cluster,
-  { place, scope, installNamespace, lbClass }: FollowOptions,
+  { place, scope, installNamespace, lbClass }: FollowClusterOptions,
   changed: () => void,
 ): FollowedCluster {
   const name = place.lab === undefined ? cluster.context || cluster.server : formatLabTitle(place.lab)

@@ -1,4 +1,4 @@
-import { selectCollections } from "../../admin/manifests/cluster.ts"
+import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
 import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
@@ -29,7 +29,7 @@ export function watchObjects(
 ): WatchedObjects {
   const objects = new Map<string, JsonObject>()
 
-  const { essential, useful } = selectCollections(installNamespace, "everything")
+  const { essential, useful } = listCollectionsToRead(installNamespace, "everything")
   const reports = [
     ...listStatusCollections(installNamespace),
     silentNodeCollection(installNamespace),

@@ -11,7 +11,7 @@ const minHistoryMs = 86_400_000
  * Estimates the milliseconds until one address family of the pool is exhausted. Returns undefined if usage is not
  * growing or the history is too short.
  */
-export function estimateFullInMs(
+export function estimatePoolExhaustionMs(
   { ranges }: Pick<PoolModel, "ranges">,
   entries: readonly SourcedHistoryEntry[],
   nowMs: number,

@@ -10,7 +10,7 @@ import {
 } from "../../admin/history.ts"
 import type { Daemon, FoundDaemons } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { estimateFullInMs } from "./forecast.ts"
+import { estimatePoolExhaustionMs } from "./forecast.ts"
 import type { Timeline, ViewModel, SessionHistory } from "./view-model.ts"
 import { buildPastViewModel } from "./past-view-model.ts"
 
@@ -128,7 +128,9 @@ export function followHistory(
     sessions: () => sessionsIn(entries),
     subnets,
     fullInMs: ({ pools, atMs }) =>
-      omitUndefined(Object.fromEntries(pools.map((pool) => [pool.name, estimateFullInMs(pool, entries, atMs)]))),
+      omitUndefined(
+        Object.fromEntries(pools.map((pool) => [pool.name, estimatePoolExhaustionMs(pool, entries, atMs)])),
+      ),
     stop() {
       stopped.abort()
       clearTimeout(timer)

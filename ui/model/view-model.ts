@@ -12,7 +12,7 @@ export interface ViewModel {
   readonly sessions: readonly SessionModel[]
   readonly health: Health
   /** The faults that can be injected. Only in a lab. */
-  readonly experiments?: readonly Experiment[]
+  readonly experiments?: readonly InjectableFault[]
 }
 
 /** The verdict that the page and `top` show first. It rests on the cluster's objects, and not on probes. */
@@ -168,7 +168,7 @@ export interface SessionHistory {
 }
 
 /** A fault that can be injected in a lab. */
-export interface Experiment {
+export interface InjectableFault {
   readonly target: "speaker" | "link" | "gossip"
   readonly node: string
   readonly broken: boolean

@@ -17,7 +17,7 @@ export interface TopOptions extends ClusterOptions, ServiceScope {
 }
 
 /** The additional content and keys of the screen in a lab. */
-export interface LabExtension {
+export interface LabScreenExtension {
   /** Returns the client's results and the router's table. It is called twice a second. */
   readonly observe: () => Promise<Pick<ScreenContent, "client" | "routes">>
   readonly keys: Readonly<Record<string, KeyAction>>
@@ -43,7 +43,7 @@ const maxEntries = 5_000
 const maxEventAgeMs = 3_600_000
 
 /** Shows the live screen until the user quits or `stopped` aborts. */
-export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: LabExtension): Promise<void> {
+export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: LabScreenExtension): Promise<void> {
   const { troupeNamespace: installNamespace, lbClass } = options
   const place = await selectCluster(options)
   await withCluster(options, async (cluster) => {
@@ -78,7 +78,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
       isStale = true
       update({})
     }
-    async function keepObserving({ observe }: LabExtension): Promise<void> {
+    async function keepObserving({ observe }: LabScreenExtension): Promise<void> {
       while (!ended.aborted) {
         update(await observe().catch(() => ({})))
         await setTimeout(observeIntervalMs)

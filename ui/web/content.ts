@@ -10,20 +10,20 @@ import { describeSession, listSessionViews } from "../../admin/status/bgp.ts"
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { followCluster } from "../model/cluster.ts"
-import type { Experiment, ViewModel } from "../model/view-model.ts"
+import type { InjectableFault, ViewModel } from "../model/view-model.ts"
 import { startViewModelUpdates } from "./updates.ts"
 import type { DashboardContent } from "./server.ts"
 import type { ServiceScope } from "../../admin/connect/select-services.ts"
 
 /** Fault injection in a lab. */
 export interface FaultInjector {
-  readonly list: () => readonly Experiment[]
+  readonly list: () => readonly InjectableFault[]
   /** Injects or repairs a fault, and returns a description of the result. */
-  readonly change: (wanted: Experiment) => Promise<string>
+  readonly change: (wanted: InjectableFault) => Promise<string>
 }
 
 /** Selects the cluster and the Services that the page shows. Only a lab has `experiments`. */
-export interface ContentOptions extends ClusterOptions, ServiceScope {
+export interface DashboardContentOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly experiments?: FaultInjector
@@ -34,7 +34,10 @@ interface FollowedContent extends DashboardContent {
 }
 
 /** Starts watching a cluster, and returns the handlers for the page's requests. */
-export async function startDashboardContent(cluster: Cluster, options: ContentOptions): Promise<FollowedContent> {
+export async function startDashboardContent(
+  cluster: Cluster,
+  options: DashboardContentOptions,
+): Promise<FollowedContent> {
   const { troupeNamespace: installNamespace, lbClass, experiments, ...named } = options
   let explain: ReturnType<typeof createExplainer> | undefined
   const followed = followCluster(

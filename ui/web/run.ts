@@ -2,10 +2,10 @@ import { once } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import { serviceCollection } from "../../kubernetes/client/collections.ts"
-import { startDashboardContent, type ContentOptions } from "./content.ts"
+import { startDashboardContent, type DashboardContentOptions } from "./content.ts"
 import { serveDashboard } from "./server.ts"
 
-export interface DashboardRunOptions extends ContentOptions {
+export interface DashboardRunOptions extends DashboardContentOptions {
   /** The port to listen on. 0 selects a free port. */
   readonly port: number
 }

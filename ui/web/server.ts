@@ -8,20 +8,20 @@ import {
   textResponse,
 } from "../../daemon/http/serve.ts"
 import type { FileError } from "../../admin/manifests/parse.ts"
-import type { Explanation } from "../../admin/planning/explain.ts"
+import type { ServiceExplanation } from "../../admin/planning/explain.ts"
 import type { Plan } from "../../admin/planning/plan.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
 import { authorizeRequest } from "./guard.ts"
 import { loadPageFiles } from "./page-files.ts"
-import type { Experiment, Timeline, ViewModel, SessionHistory } from "../model/view-model.ts"
+import type { InjectableFault, Timeline, ViewModel, SessionHistory } from "../model/view-model.ts"
 
 /** The handlers behind the page's API. */
 export interface DashboardContent {
   /** Waits for a version other than `known`, and returns the update as JSON. Returns undefined on timeout. */
   readonly model: (known: string) => Promise<string | undefined>
   /** Explains a Service. Returns undefined if it does not exist. */
-  readonly explanation: (service: string) => Explanation | undefined
+  readonly explanation: (service: string) => ServiceExplanation | undefined
   /** Probes a Service. `client` is an address whose return path is checked, or empty. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
   /** Returns the events of an address, Service, node or router. An empty name selects all. */
@@ -35,7 +35,7 @@ export interface DashboardContent {
   /** Returns the estimated milliseconds until each growing pool is full. */
   readonly fullInMs: () => Readonly<Record<string, number>>
   /** Injects or repairs a fault in a lab, and describes the result. */
-  readonly experiment: (wanted: Experiment) => Promise<string>
+  readonly experiment: (wanted: InjectableFault) => Promise<string>
   /** Computes the effect of applying the manifests. */
   readonly plan: (manifests: string) => Plan | { readonly errors: readonly FileError[] }
 }
@@ -139,7 +139,7 @@ async function handleApiRequest(
   }
 }
 
-function experimentIn(body: string): Experiment {
+function experimentIn(body: string): InjectableFault {
   const { target, node, broken } = getObjectAt(parseJson(body))
   if (
     (target !== "speaker" && target !== "link" && target !== "gossip") ||

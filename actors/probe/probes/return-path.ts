@@ -15,7 +15,7 @@ import {
   toProbeSystemError,
   toProbeSuccess,
 } from "../context.ts"
-import { aggregateSources, pickSampleAddress } from "../sources.ts"
+import { aggregateSourceRoutes, pickAddressInPrefix } from "../sources.ts"
 
 const maxInterfaces = 8
 /** The maximum number of routes that are read. A node that imports routes by BGP may have 100,000. */
@@ -78,7 +78,7 @@ function sourcesOf(
   const everywhere = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), everywhere])].flatMap((text) => parsePrefix(text) ?? [])
   const sources = prefixes.flatMap((prefix): SourceRoute[] => {
-    const example = pickSampleAddress(prefix, prefixes, own)
+    const example = pickAddressInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : accepts(example)
     // Skip prefixes without a valid client address.
     if (accepted?.ok !== true) return []
@@ -93,5 +93,5 @@ function sourcesOf(
       }),
     ]
   })
-  return aggregateSources(sources)
+  return aggregateSourceRoutes(sources)
 }

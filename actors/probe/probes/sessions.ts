@@ -1,7 +1,7 @@
 import type {
   ConnectionAttempt,
   ProbeResult,
-  SessionAttempts,
+  BgpConnectionAttempts,
   ObservedSession,
   SessionsObservation,
 } from "../../../diagnosis/observations.ts"
@@ -54,8 +54,12 @@ async function probeSession(session: SessionReport, context: ProbeContext): Prom
   })
 }
 
-async function attempts(path: ProbeResult<RouterPath>, port: number, context: ProbeContext): Promise<SessionAttempts> {
-  const none = (reason: ProbeResult<never>): SessionAttempts => ({
+async function attempts(
+  path: ProbeResult<RouterPath>,
+  port: number,
+  context: ProbeContext,
+): Promise<BgpConnectionAttempts> {
+  const none = (reason: ProbeResult<never>): BgpConnectionAttempts => ({
     unsigned: reason,
     fromOtherAddress: reason,
     toClosedPort: reason,

@@ -2,7 +2,7 @@ import { describeExclusion, type ExclusionReason } from "../../../decisions/anno
 import { canServe, hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
 import type { DiagnosisCause, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { formatList, deduplicate, conjugate } from "../../text.ts"
+import { formatList, deduplicate, selectSingularOrPlural } from "../../text.ts"
 
 const key = (evidence: ExclusionReason): string => (typeof evidence === "string" ? evidence : evidence.kind)
 
@@ -90,17 +90,17 @@ function wordsFor(
       }
     case "node-excluded":
       return {
-        reasons: `${formatList(nodes)} ${conjugate(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
+        reasons: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
         fix: [{ run: `kubectl label node ${node} node.kubernetes.io/exclude-from-external-load-balancers-` }],
       }
     case "node-network-unavailable":
       return {
-        reasons: `${formatList(nodes)} ${conjugate(nodes, "has", "have")} the condition NetworkUnavailable`,
+        reasons: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the condition NetworkUnavailable`,
         fix: [{ text: "Check the CNI, which sets this condition", run: `kubectl describe node ${node}` }],
       }
     case "node-out-of-service":
       return {
-        reasons: `${formatList(nodes)} ${conjugate(nodes, "has", "have")} the taint out-of-service`,
+        reasons: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the taint out-of-service`,
         fix: [
           {
             text: "Remove the taint when the node is back",
@@ -110,7 +110,7 @@ function wordsFor(
       }
     case "node-drained":
       return {
-        reasons: `${formatList(nodes)} ${conjugate(nodes, "is", "are")} drained`,
+        reasons: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "is", "are")} drained`,
         fix: [{ run: `troupe drain ${node} --undo` }],
       }
     case "node-in-other-subnet":

@@ -2,14 +2,14 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { stringify } from "yaml"
-import type { Explanation } from "../../../admin/planning/explain.ts"
+import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
 import type { Plan } from "../../../admin/planning/plan.ts"
 import * as actions from "../../../lab/actions.ts"
 import type { LabObject } from "../../../lab/kube.ts"
 import { startLab } from "../../../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../../../lab/layout.ts"
 import { buildLabConfiguration } from "../../../lab/objects.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("bird", "birdc")
@@ -35,7 +35,7 @@ test("real speakers and a real router behave as explain and plan predict", async
     await actions.waitForRoute(lab, `${shop}/32`, names)
 
     const explain = (name: string) =>
-      troupe<Explanation & { readonly live: readonly { node: string; layer2: boolean; bgp: boolean }[] }>(
+      troupe<ServiceExplanation & { readonly live: readonly { node: string; layer2: boolean; bgp: boolean }[] }>(
         "explain",
         "service",
         `default/${name}`,
@@ -75,7 +75,7 @@ test("real speakers and a real router behave as explain and plan predict", async
 
     for (const object of changed) await lab.kube.apply(object)
     const next = forWeb?.addresses.after[0] ?? ""
-    await until("the planned address", 30_000, async () =>
+    await pollUntil("the planned address", 30_000, async () =>
       (await actions.waitForAddress(lab, "web")) === next ? next : undefined,
     )
     await actions.waitForHttpResponse(lab, next)

@@ -3,7 +3,7 @@ import fs from "node:fs"
 import { addService, applyConfiguration, waitForArpReply, waitForSpeakersToAgree } from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
 const live = labTest("tcpdump", "tshark")
@@ -24,9 +24,9 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     const file = `${lab.layout.directory}/${name}.pcapng`
     const running = troupe(["capture", name, "--lab", lab.layout.name, "-w", file])
     // Gossip is continuous, so packets soon follow the file header.
-    await until("the capture to start", 60_000, async () => fs.existsSync(file) && fs.statSync(file).size > 28)
+    await pollUntil("the capture to start", 60_000, async () => fs.existsSync(file) && fs.statSync(file).size > 28)
     await act()
-    await until(`what concerns ${name}`, 30_000, async () => isThere(file))
+    await pollUntil(`what concerns ${name}`, 30_000, async () => isThere(file))
     running.child.kill("SIGINT")
     const { code, out } = await running.ended
     t.is(code, 0, out)

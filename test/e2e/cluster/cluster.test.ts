@@ -3,7 +3,7 @@ import * as actions from "../../../lab/actions.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { runProgram } from "../../../lab/run.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
@@ -44,7 +44,7 @@ function test(name: string, minutes: number, body: (t: ExecutionContext) => Prom
 async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly PollingClient[]> {
   const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
-    for (const { results } of clients) await until("the first answer", 10_000, async () => results.length > 0)
+    for (const { results } of clients) await pollUntil("the first answer", 10_000, async () => results.length > 0)
     await work()
     return clients
   } finally {
@@ -146,7 +146,7 @@ async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [st
     t.log(`${value}: ${client?.summary()}`)
     t.deepEqual(client?.failed(), [])
     // FRR reports its routes to frr-k8s every 30 seconds.
-    await until("a session with all its routes", 60_000, () => succeeds(runTroupe(cluster, "status", "bgp")))
+    await pollUntil("a session with all its routes", 60_000, () => succeeds(runTroupe(cluster, "status", "bgp")))
   }
 }
 
@@ -159,7 +159,7 @@ test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
   const namespace = `frrk8s.namespace=${frrK8sNamespace}`
   await switchBackendAndBack(t, `frrk8s.external=true,${namespace}`, "frrk8s.external=false")
   const configurations = ["get", "frrconfigurations", "--all-namespaces", "--output=name"]
-  await until("frr-k8s to forget the router", 30_000, async () => (await cluster.kubectl(configurations)) === "")
+  await pollUntil("frr-k8s to forget the router", 30_000, async () => (await cluster.kubectl(configurations)) === "")
   t.pass()
   await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
 })
@@ -210,7 +210,7 @@ test("metrics require authorization by the API server, and Prometheus evaluates 
     silent.filter((expr) => !mayBeSilent.test(expr)),
     [],
   )
-  const rules = await until("all rules to be evaluated", 20_000, async () => {
+  const rules = await pollUntil("all rules to be evaluated", 20_000, async () => {
     const all = await prometheus.rules()
     return all.length > 0 && all.every(({ health }) => health !== "unknown") && all
   })

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { leftovers } from "../../support/lab/support.ts"
 import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
@@ -25,7 +25,7 @@ function command(...args: readonly string[]) {
   }
   const ended = new Promise<number | null>((resolve) => child.once("close", resolve))
   const waitForOutput = (text: string) =>
-    until(`"${text}"`, 120_000, async () => output.includes(text) || child.exitCode !== null)
+    pollUntil(`"${text}"`, 120_000, async () => output.includes(text) || child.exitCode !== null)
   return { child, ended, waitForOutput, output: () => output }
 }
 

@@ -5,7 +5,7 @@ import ava, { type ExecutionContext } from "ava"
 import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
@@ -68,10 +68,10 @@ async function objectsOfTheUser(): Promise<string> {
 async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>): Promise<void> {
   const clients = [web.ipv4, web.ipv6].map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
-    for (const { results } of clients) await until("the first answer", 10_000, async () => results.length > 0)
+    for (const { results } of clients) await pollUntil("the first answer", 10_000, async () => results.length > 0)
     await work()
     const until50more = clients.map(({ results }) => results.length + 50)
-    await until("fifty requests more", 20_000, async () =>
+    await pollUntil("fifty requests more", 20_000, async () =>
       clients.every(({ results }, i) => results.length >= (until50more[i] ?? 0)),
     )
   } finally {
@@ -258,7 +258,7 @@ async function removeReleaseAndCrds(): Promise<void> {
 }
 
 async function expectWorkingService(t: ExecutionContext): Promise<void> {
-  await until("the pool", 60_000, () => succeeds(inSystem("get", "ipaddresspool", "from-values")))
+  await pollUntil("the pool", 60_000, () => succeeds(inSystem("get", "ipaddresspool", "from-values")))
   const { ipv4 } = await addClusterService(cluster, "web")
   t.is(ipv4, "192.0.2.240")
   await waitForAllBackends(cluster, ipv4)
@@ -272,7 +272,7 @@ test("helm install with addresses gives a working load balancer on a cluster wit
 
 test("upgrade and rollback change the resources of the values, and leave a user's own", async (t) => {
   const expectNames = (names: string) =>
-    until(
+    pollUntil(
       `the resources ${names}`,
       60_000,
       async () =>
@@ -301,7 +301,7 @@ test("upgrade and rollback change the resources of the values, and leave a user'
     bgpAdvertisements: [{ name: "all" }],
   })
   await expectNames("from-values mine old tor fast")
-  await until("the Event", 10_000, async () =>
+  await pollUntil("the Event", 10_000, async () =>
     (await inSystem("events", "--for=secret/metallb-resources")).includes("mine already exists"),
   )
   await upgrade({ ipAddressPools: [{ name: "renamed", spec }] })

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { systemNamespace } from "../../../lab/objects.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import type { DevCluster } from "../../../dev-cluster/cluster.ts"
 import { startNamespaceProxy } from "../../../dev-cluster/proxy.ts"
 import { withParentDeathSignal } from "../../../dev-cluster/process.ts"
@@ -76,7 +76,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
       await cluster.processes.kill("prometheus")
     },
   }
-  await until("Prometheus to have read all Pods twice", 60_000, async () => {
+  await pollUntil("Prometheus to have read all Pods twice", 60_000, async () => {
     const query = "count_over_time(up[1m]) >= 2 and on (instance) up == 1"
     return (await prometheus.series(query).catch(() => 0)) === addresses.length
   })

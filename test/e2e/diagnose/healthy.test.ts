@@ -10,7 +10,7 @@ import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { buildLayer2Pool, buildService, systemNamespace } from "../../../lab/objects.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -85,7 +85,7 @@ async function isQuiet(
 ): Promise<void> {
   let found: readonly Diagnosis[] = []
   const alarms = () => found.flatMap(({ state, line }) => (state === "works" ? [] : line))
-  await until("no alarm", 20_000, async () => {
+  await pollUntil("no alarm", 20_000, async () => {
     found = await diagnoseLab(lab)
     return found.length === services && alarms().length === 0
   }).catch(() => undefined)

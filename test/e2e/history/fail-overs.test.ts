@@ -8,7 +8,7 @@ import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
 import { addService, applyConfiguration } from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
 const live = labTest()
@@ -22,12 +22,12 @@ live("the history records the node and time of three fail-overs, and survives ki
   const client = probe(lab, ip)
   t.teardown(() => client.stop())
   await waitForSteadyState(lab)
-  const leader = await until("an answer", 30_000, async () => client.now())
+  const leader = await pollUntil("an answer", 30_000, async () => client.now())
   for (let i = 0; i < 3; i++) {
     await lab.processes.kill(leader)
-    await until("another node to answer", 30_000, async () => (client.now() === leader ? undefined : true))
+    await pollUntil("another node to answer", 30_000, async () => (client.now() === leader ? undefined : true))
     lab.startSpeaker(leader)
-    await until("the leader to answer again", 60_000, async () => (client.now() === leader ? true : undefined))
+    await pollUntil("the leader to answer again", 60_000, async () => (client.now() === leader ? true : undefined))
     await waitForSteadyState(lab)
   }
   agrees(t, client, ip, await history(lab, ip))
@@ -42,7 +42,7 @@ live("the history records the node and time of three fail-overs, and survives ki
 })
 
 async function waitForSteadyState(lab: Lab): Promise<void> {
-  await until("all speakers to join the ring", 60_000, async () => {
+  await pollUntil("all speakers to join the ring", 60_000, async () => {
     for (const { name } of lab.layout.nodes) {
       const status = await debugStatus(lab, name)
       if (status?.liveness !== "on" || status.speakers !== lab.layout.nodes.length) return undefined

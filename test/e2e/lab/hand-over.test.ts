@@ -11,7 +11,7 @@ import {
 import { startLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest()
@@ -29,11 +29,11 @@ test("no new request is lost under load when the leader is drained and its succe
     const statusOf = (node: string) => requestDrain(getDebugSocketPath(lab.layout, node), "status", false)
     // The client's kernel is forced to resolve the address continuously. On a busy machine, a late response is not a failure.
     const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
-    await until("the first answer", 30_000, async () => requests.isAnswered())
+    await pollUntil("the first answer", 30_000, async () => requests.isAnswered())
     await setTimeout(500)
 
     await requestDrain(getDebugSocketPath(lab.layout, leader), "drain", false)
-    const drained = await until("the drain", 20_000, async () => {
+    const drained = await pollUntil("the drain", 20_000, async () => {
       const status = await statusOf(leader)
       return status.done ? status : undefined
     })

@@ -6,7 +6,7 @@ import { type Host, createLabLayout } from "../../../lab/layout.ts"
 import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
 import type { Program } from "../../../lab/processes.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 // A lab with a second segment, and advertisements that name interfaces. With TROUPE_TEST_METALLB, the path of MetalLB's own
@@ -49,7 +49,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
     const settled = (when: string, isDue: (leaders: string) => boolean) => {
       let seen = ""
       let times = 0
-      return until(`the right answers ${when}`, 60_000, async () => {
+      return pollUntil(`the right answers ${when}`, 60_000, async () => {
         const answers = await Promise.all(ips.map((ip) => answersFor(lab, ip, macs)))
         const leaders = answers.map(leaderBy)
         const now = leaders.join()
@@ -62,7 +62,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
       })
     }
 
-    await until("all speakers to be in one ring", 60_000, async () => {
+    await pollUntil("all speakers to be in one ring", 60_000, async () => {
       const rings = await Promise.all(ours.map(({ name }) => ringOf(lab, name)))
       return rings.every((ring) => ring.length === lab.layout.nodes.length)
     })
@@ -74,7 +74,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
       const pid = lab.processes.pid(name)
       const restarts = lab.processes.restarts(name)
       if (pid !== undefined) process.kill(pid, "SIGTERM")
-      await until(`${name} to start again`, 30_000, async () => lab.processes.restarts(name) > restarts)
+      await pollUntil(`${name} to start again`, 30_000, async () => lab.processes.restarts(name) > restarts)
       await settled(`after ${name} has restarted`, asBefore)
     }
     for (const host of lab.layout.nodes) {

@@ -6,7 +6,7 @@ import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { watchRouterLog } from "../../../lab/router-log.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("bird", "birdc")
@@ -29,7 +29,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
     for (const process of ["controller", leader, other]) {
       for (const path of await paths(lab, process)) {
         // An actor that stopped with its parent restarts soon. The test fails if one does not.
-        await until(`${path} of ${process} to be there`, 15_000, () => kill(lab, process, path))
+        await pollUntil(`${path} of ${process} to be there`, 15_000, () => kill(lab, process, path))
         killed++
         const what = `after ${path} of ${process} was killed`
         t.is(await actions.waitForAddress(lab, "web"), web, what)

@@ -2,7 +2,7 @@ import * as actions from "../../../lab/actions.ts"
 import type { LabObject } from "../../../lab/kube.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("bird", "birdc")
@@ -18,19 +18,19 @@ test("status objects match the network, also after the leader is killed", async 
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
     await actions.waitForRoute(lab, `${shop}/32`, names)
-    await until("the leader in the API", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
-    await until("its Pod as the owner", 30_000, async () => (await owners(lab)) === `Pod speaker-${leader}`)
+    await pollUntil("the leader in the API", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
+    await pollUntil("its Pod as the owner", 30_000, async () => (await owners(lab)) === `Pod speaker-${leader}`)
     const routers = names.map((name) => `shop@${name} router`).join()
-    await until("the peers of all nodes in the API", 30_000, async () => (await bgp(lab)) === routers)
+    await pollUntil("the peers of all nodes in the API", 30_000, async () => (await bgp(lab)) === routers)
 
     await lab.processes.kill(leader)
     const next = await actions.waitForArpReply(lab, web, { not: leader })
-    await until("the next leader in the API, alone", 30_000, async () => (await layer2(lab)) === `web@${next}`)
+    await pollUntil("the next leader in the API, alone", 30_000, async () => (await layer2(lab)) === `web@${next}`)
     // Each node writes its own BGP status, and the killed node's status is deleted only with its Pod.
-    await until("the peers of all nodes still", 30_000, async () => (await bgp(lab)) === routers)
+    await pollUntil("the peers of all nodes still", 30_000, async () => (await bgp(lab)) === routers)
     lab.startSpeaker(leader)
     t.is(await actions.waitForNodeToAnswer(lab, web, leader), leader)
-    await until("the old leader in the API again", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
+    await pollUntil("the old leader in the API again", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
   } finally {
     await lab.stop()
   }

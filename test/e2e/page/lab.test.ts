@@ -6,7 +6,7 @@ import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { buildLayer2Pool, systemNamespace } from "../../../lab/objects.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { runDashboard } from "../../../ui/web/run.ts"
 import { writing } from "../../support/interop/document.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -84,7 +84,7 @@ test("the page shows an address move with its history, explains a Service, and f
     const planned = await page.locator("[data-service]").evaluateAll((all) => all.map((one) => one.dataset["service"]))
     const before = await addresses(lab)
     for (const object of change) await lab.kube.apply(object)
-    const changed = await until("the addresses to change", 20_000, async () => {
+    const changed = await pollUntil("the addresses to change", 20_000, async () => {
       const after = await addresses(lab)
       const different = [...after].flatMap(([key, ips]) => (ips === before.get(key) ? [] : [key]))
       return different.length >= planned.length && different

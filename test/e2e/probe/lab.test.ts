@@ -7,7 +7,7 @@ import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 /** Use the full path, because an npm package shadows `nft` on the PATH. */
@@ -144,7 +144,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     // BIRD listens for IPv6 only with such a neighbour.
     fs.writeFileSync(configuration, `${closed}${neighbourByIpv6}`)
     await runProgram("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, "configure"])
-    const session = await until(
+    const session = await pollUntil(
       "the session to be lost",
       20_000,
       async () => {

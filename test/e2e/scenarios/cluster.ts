@@ -7,7 +7,7 @@ import type { ApiRequest, Cluster } from "../../../kubernetes/client/cluster.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { loadCluster } from "../../../kubernetes/client/load.ts"
 import { type RunResult, runProgram } from "../../../lab/run.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Account, Daemons, timeoutMs } from "./daemons.ts"
 import { apps, installNamespace, team } from "./objects.ts"
@@ -156,7 +156,7 @@ export class ScenarioCluster {
   ): Promise<ServiceView> {
     let last: ServiceView | undefined
     try {
-      return await until(`${name} ${what}`, timeoutMs, async () => {
+      return await pollUntil(`${name} ${what}`, timeoutMs, async () => {
         last = await this.see(name, namespace)
         return holds(last) ? last : undefined
       })
@@ -178,7 +178,7 @@ export class ScenarioCluster {
 
   /** Waits for an Event, because Events are sent after the change that they describe. */
   readonly event = (name: string, text: string, namespace = apps): Promise<true> =>
-    until(`the Event ${text}`, timeoutMs, async () => (await this.events(name, namespace)).includes(text))
+    pollUntil(`the Event ${text}`, timeoutMs, async () => (await this.events(name, namespace)).includes(text))
 
   /** Runs the `troupe` command. */
   readonly troupe = (...args: readonly string[]): Promise<RunResult> =>

@@ -3,7 +3,7 @@ import type { ServiceFinding } from "../../../config/cluster-api.ts"
 import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
 import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { loadCluster } from "../../../kubernetes/client/load.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
 import { timeoutMs } from "./daemons.ts"
 import { apps, installNamespace, pool, service } from "./objects.ts"
@@ -37,7 +37,7 @@ export const conditionScenarios: readonly Scenario[] = [
           types: conditions.map((each) => asString(each["type"])),
         }
       }
-      await until(
+      await pollUntil(
         "the controller's condition",
         timeoutMs,
         async () => (await now()).of(assigned)?.["status"] === "False",

@@ -1,4 +1,4 @@
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { type Daemon, startDaemon } from "../../support/controller/daemon.ts"
 import { installNamespace } from "./objects.ts"
 
@@ -50,7 +50,7 @@ export class Daemons {
   }
 
   readonly ready = (daemon: Daemon, how: "ok" | "standby" = "ok"): Promise<true> =>
-    until(`a daemon to be ${how}`, timeoutMs, async () => {
+    pollUntil(`a daemon to be ${how}`, timeoutMs, async () => {
       if (daemon.child.exitCode !== null) throw new Error(`it ended: ${JSON.stringify(daemon.lines().slice(-5))}`)
       return (await daemon.debugGet("/readyz")) === `${how}\n`
     })

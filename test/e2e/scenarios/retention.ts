@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import type { ExecutionContext } from "ava"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { timeoutMs } from "./daemons.ts"
 import { apps, installNamespace, pool, service } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
@@ -25,7 +25,7 @@ async function enableRetention({ daemons }: ScenarioCluster) {
 
 /** Waits until `count` Services have addresses, and returns the addresses by name. */
 const assignments = ({ seeAll }: ScenarioCluster, count: number) =>
-  until(`${count} Services with an address`, timeoutMs, async () => {
+  pollUntil(`${count} Services with an address`, timeoutMs, async () => {
     const assigned = [...(await seeAll())].filter(([, { addresses }]) => addresses.length > 0)
     return (
       assigned.length === count && Object.fromEntries(assigned.map(([name, { addresses }]) => [name, addresses.join()]))

@@ -1,5 +1,5 @@
 import { startEmbeddedApi } from "../../../api-server/index.ts"
-import { conversions } from "../../../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
@@ -28,7 +28,7 @@ export async function embeddedServer(): Promise<Server> {
   const api = await startEmbeddedApi({
     listen: [{}],
     definitions: [],
-    conversions,
+    conversions: convertersByCrdName,
     serviceCidrs: ["10.96.0.0/16", "fd00:10:96::/112"],
   })
   const kubeconfig = path.join(directory, "kubeconfig")

@@ -10,7 +10,7 @@ import { watchCertificateFiles, readCertificateFiles } from "../../../daemon/htt
 import type { ServerTls } from "../../../daemon/http/http-server.ts"
 import { type HttpHandler, type HttpServer, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { parseTlsSettings } from "../../../daemon/flags/tls.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import type { KeyPair } from "../../../kubernetes/certificates/certificates.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
@@ -173,13 +173,13 @@ test("changed certificate files are reloaded; incomplete ones are ignored and lo
   if (!known.ok) return t.fail(known.error)
   const followed = watchCertificateFiles(at, known.value, (pair) => seen.push(pair), log, 10)
   fs.writeFileSync(path.join(at, "tls.crt"), second.cert)
-  await until("the mismatch to be named", 20_000, async () => (log.lines.length > 0 ? true : undefined))
+  await pollUntil("the mismatch to be named", 20_000, async () => (log.lines.length > 0 ? true : undefined))
   t.is(seen.length, 0)
   fs.writeFileSync(path.join(at, "tls.key"), second.key.reveal())
-  await until("the new pair", 20_000, async () => (seen.length > 0 ? true : undefined))
+  await pollUntil("the new pair", 20_000, async () => (seen.length > 0 ? true : undefined))
   t.is(seen[0]?.cert, second.cert)
   fs.rmSync(at, { recursive: true })
-  await until("the missing file to be named", 20_000, async () => (log.lines.length > 1 ? true : undefined))
+  await pollUntil("the missing file to be named", 20_000, async () => (log.lines.length > 1 ? true : undefined))
   await followed.stop()
   t.is(seen.length, 1)
   t.is(log.lines.length, 2)
@@ -199,7 +199,7 @@ test("files that kubelet replaces through a symbolic link are reloaded", async (
   const followed = watchCertificateFiles(at, undefined, (pair) => seen.push(pair), memoryLog(), 10)
   t.is(seen[0]?.cert, first.cert, "at once, when nothing was known")
   swap(files("v2", second))
-  await until("the new pair", 20_000, async () => (seen.length > 1 ? true : undefined))
+  await pollUntil("the new pair", 20_000, async () => (seen.length > 1 ? true : undefined))
   await followed.stop()
   t.is(seen[1]?.cert, second.cert)
 })

@@ -10,7 +10,7 @@ import { getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { peer } from "../../support/cli/small-cluster.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../support/requires.ts"
@@ -60,7 +60,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
     `--port=${metricsPort}`,
     "--tls-curve-preferences=29",
   )
-  const port = await until(
+  const port = await pollUntil(
     "the webhook port",
     45_000,
     async () =>
@@ -72,7 +72,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
       )?.[1],
   )
   const state = () => api.objects.get("metallb.io/v1beta1", "ConfigurationState", "controller", namespace)
-  await until(
+  await pollUntil(
     "its ConfigurationState",
     30_000,
     async () => getObjectAt(state(), "status")["result"] === "Unknown" || undefined,
@@ -155,19 +155,19 @@ test.serial("without rotation the files are served once they exist, and a busy p
     `--webhook-port=${port}`,
     `--debug-socket=${socket}`,
   )
-  await until("the missing files to be named", 30_000, async () =>
+  await pollUntil("the missing files to be named", 30_000, async () =>
     daemon.log().includes("the port stays closed until the files are valid") ? true : undefined,
   )
   const ready = () => run("curl", ["-sS", "--unix-socket", socket, "http://localhost/readyz"]).catch(() => undefined)
-  await until("readiness all the same", 30_000, async () => ((await ready())?.stdout === "ok\n" ? true : undefined))
+  await pollUntil("readiness all the same", 30_000, async () => ((await ready())?.stdout === "ok\n" ? true : undefined))
   fs.mkdirSync(certificates)
   const files = ["-keyout", path.join(certificates, "tls.key"), "-out", path.join(certificates, "tls.crt")]
   await run("openssl", [..."req -x509 -newkey rsa:2048 -nodes -subj /CN=x -days 2".split(" "), ...files])
-  await until("the port in use to be named", 30_000, async () =>
+  await pollUntil("the port in use to be named", 30_000, async () =>
     daemon.log().includes(`cannot listen on 0.0.0.0:${port}: the address is in use`) ? true : undefined,
   )
   await new Promise((resolve) => blocker.close(resolve))
-  await until("the port", 30_000, async () => (daemon.log().includes("webhooks enabled") ? true : undefined))
+  await pollUntil("the port", 30_000, async () => (daemon.log().includes("webhooks enabled") ? true : undefined))
   t.is(api.objects.get("v1", "Secret", "metallb-webhook-cert", namespace), undefined, "no Secret was made")
   daemon.child.kill("SIGTERM")
   t.is(await daemon.ended, 0)

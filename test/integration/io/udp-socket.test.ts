@@ -1,15 +1,15 @@
 import { networkInterfaces } from "node:os"
 import ava from "ava"
 import { createPollLoop } from "../../../io/poll-loop.ts"
-import { createDatagramPort } from "../../../io/udp-socket.ts"
-import type { DatagramMetadata, DatagramPort, DatagramSocket, Endpoint } from "../../../supervision/environment.ts"
+import { createDatagramSocketApi } from "../../../io/udp-socket.ts"
+import type { DatagramMetadata, DatagramSocketApi, DatagramSocket, Endpoint } from "../../../supervision/environment.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires(linux)
 
 const loop = createPollLoop()
-const port: DatagramPort = createDatagramPort(loop)
+const port: DatagramSocketApi = createDatagramSocketApi(loop)
 ava.after.always(() => loop.stop())
 
 interface Got {

@@ -4,7 +4,7 @@ import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import * as actions from "../../../lab/actions.ts"
 import { getNodeHost, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 
 test("links and gossip can be cut on the simulated network", async (t) => {
   const lab = await startLab(
@@ -25,7 +25,7 @@ test("links and gossip can be cut on the simulated network", async (t) => {
   await actions.waitForNodeToAnswer(lab, ip, leader.name)
 
   await lab.network.cutGossip(leader, true)
-  await until("gossip to suspect the leader", 30_000, async () => {
+  await pollUntil("gossip to suspect the leader", 30_000, async () => {
     const gossip = (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, successor)))?.gossip
     return (
       typeof gossip === "object" && gossip.members.some(({ name, state }) => name === leader.name && state !== "alive")

@@ -1,6 +1,6 @@
 import type { ClusterView } from "../../../decisions/announcement/cluster-view.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../../config/facts.ts"
-import type { BGPAdvertisement, L2Advertisement, Pool, Snapshot } from "../../../config/snapshot.ts"
+import type { BGPAdvertisement, L2Advertisement, Pool, ConfigurationSnapshot } from "../../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../../protocols/ip.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 
@@ -81,7 +81,7 @@ export const pool = (over: Partial<Pool> = {}, ...cidrs: readonly string[]): Poo
   ...over,
 })
 
-export const snapshot = (...pools: readonly Pool[]): Snapshot => ({
+export const snapshot = (...pools: readonly Pool[]): ConfigurationSnapshot => ({
   pools: new Map(pools.map((pool) => [pool.name, pool])),
   peers: [],
 })

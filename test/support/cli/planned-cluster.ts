@@ -4,7 +4,7 @@ import { createObjectSet, type ObjectSet } from "../../../admin/manifests/object
 import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
-import { conversions } from "../../../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
@@ -48,7 +48,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const server = await startEmbeddedApi({
     listen: [{}],
     definitions: customResourceDefinitions,
-    conversions,
+    conversions: convertersByCrdName,
     serviceCidrs: ["10.96.0.0/16", "fd00:96::/108"],
   })
   for (const name of [installNamespace, "x", "y"])

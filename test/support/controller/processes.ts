@@ -3,7 +3,7 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
-import { conversions } from "../../../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { type Daemon, startDaemon } from "./daemon.ts"
 
@@ -21,7 +21,11 @@ export interface ControllerFixture {
 
 export async function stage(): Promise<ControllerFixture> {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-controllers-"))
-  const api = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
+  const api = await startEmbeddedApi({
+    listen: [{}],
+    definitions: customResourceDefinitions,
+    conversions: convertersByCrdName,
+  })
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   const children: ChildProcess[] = []
   const kubeconfig = (server = api.url) => {

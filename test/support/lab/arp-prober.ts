@@ -1,7 +1,7 @@
 // Sends ARP requests for an address at an interval, and prints a line whenever the replying MAC changes: `node arp-prober.ts
 // INTERFACE ADDRESS EVERY_MS`, in the client's network namespace. Times are CLOCK_MONOTONIC, which all processes of a machine
 // share.
-import { createPacketPort } from "../../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../../io/packet-port.ts"
 import { createPollLoop } from "../../../io/poll-loop.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
@@ -11,7 +11,7 @@ const [name, address = "", every = "10"] = process.argv.slice(2)
 const target = parseIp(address)
 if (target === undefined) throw new Error(`no address: ${address}`)
 const loop = createPollLoop()
-const port = createPacketPort(loop)
+const port = createPacketSocketApi(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined
 if (link === undefined) throw new Error(`no interface: ${name}`)

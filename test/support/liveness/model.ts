@@ -2,7 +2,7 @@
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
 import { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
 import type {
-  AnswerOverrides,
+  ElectionOverrides,
   LivenessEvent,
   SegmentMember,
   SegmentEnvironment,
@@ -168,7 +168,7 @@ export class ModelNode implements SegmentEnvironment {
   readonly dead = new Set<number>()
   readonly #model: Model
   #own = new Set<Ip>()
-  #answering: AnswerOverrides = { taken: new Set(), yielded: new Set() }
+  #answering: ElectionOverrides = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
   #backlog: ((segment: SegmentLiveness, node: ModelNode) => void)[] | undefined

@@ -6,7 +6,7 @@ import { getIpFamily, type Ip, ipFromBytes } from "../../../protocols/ip.ts"
 import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { allNodesMulticast, toMulticastMac } from "../../../protocols/ndp/groups.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
-import type { Environment, PacketHandlers, PacketPort } from "../../../supervision/environment.ts"
+import type { Environment, PacketHandlers, PacketSocketApi } from "../../../supervision/environment.ts"
 import { type NeighbourPacket, SimulatedSwitch, type SwitchOptions } from "../../../supervision/simulator/switch.ts"
 import { ip } from "../announcer/facts.ts"
 import { cluster, type Options } from "./cluster.ts"
@@ -43,7 +43,7 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
     if (link === undefined) throw new Error(`${host} has no interface`)
     hostsByMac.set(formatMac(link.mac), host)
     const handlers = new Map<string, PacketHandlers>()
-    const open: PacketPort["open"] = (at, on) => {
+    const open: PacketSocketApi["open"] = (at, on) => {
       if (at.interfaceIndex !== link.index) return environment.packets.open(at, on)
       const isBlocked = () => blocked.get(host) === "all" || (blocked.has(host) && at.frames === "heartbeat")
       const opened = environment.packets.open(at, { ...on, frame: (bytes) => void (isBlocked() || on.frame(bytes)) })

@@ -1,15 +1,15 @@
 import { sendToAllNodes } from "../../../io/link-messages.ts"
 import { tcpWithOptions } from "../../../io/tcp-socket.ts"
-import { connectTcpOver, listenTcpOver } from "../../../supervision/real-tcp.ts"
+import { createTcpConnector, createTcpListenFunction } from "../../../supervision/real-tcp.ts"
 import type { Network } from "../../../supervision/environment.ts"
 
 const { prepare, prepareListener, ...abilities } = tcpWithOptions
-const connect = connectTcpOver(prepare)
+const connect = createTcpConnector(prepare)
 
 /** The BGP thread's TCP implementation, with a shorter connect timeout. */
 export const network: Partial<Network> = {
   connectTcp: (to, on) => connect({ ...to, timeoutMs: Math.min(to.timeoutMs, 2_000) }, on),
-  listenTcp: listenTcpOver(prepareListener),
+  listenTcp: createTcpListenFunction(prepareListener),
   sendToAllNodes,
   ...abilities,
 }

@@ -1,7 +1,7 @@
 import { bgpActor, type BgpConfig } from "../../../actors/session/bgp.ts"
 import type { BgpCommand, BgpReport, DesiredPeer, SessionReport } from "../../../actors/session/messages.ts"
 import type { Actor, ThreadEntry } from "../../../supervision/actor.ts"
-import { createRealEnvironment, type EnvironmentParts } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment, type EnvironmentOverrides } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
@@ -63,7 +63,7 @@ function parentActor(
 export interface SpeakerOptions {
   readonly config?: BgpConfig
   /** Parts of the environment that a test replaces. */
-  readonly parts?: EnvironmentParts
+  readonly parts?: EnvironmentOverrides
   /** Replaces the whole environment. */
   readonly environment?: Environment
   /** Replaces the native BGP backend. */

@@ -5,7 +5,7 @@ import type { NodeFacts } from "../../../config/facts.ts"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
 import { buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
-import type { PacketHandlers, PacketPort, Environment } from "../../../supervision/environment.ts"
+import type { PacketHandlers, PacketSocketApi, Environment } from "../../../supervision/environment.ts"
 import { ip } from "../announcer/facts.ts"
 import { cluster } from "../liveness/cluster.ts"
 import { put } from "../speaker/harness.ts"
@@ -324,7 +324,7 @@ export class Fleet {
         this.#known.delete(host)
         run()
       })
-    const open: PacketPort["open"] = (at, on) => {
+    const open: PacketSocketApi["open"] = (at, on) => {
       const opened = environment.packets.open(at, on)
       if (!opened.ok || (at.frames !== "arp" && at.frames !== "neighbour-solicitation")) return opened
       listeners.add(on)

@@ -7,7 +7,7 @@ import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
 import type { GossipCommand, Member, Members } from "../../../cluster/messages.ts"
 import type { SpeakerPodFacts } from "../../../config/facts.ts"
 import type { Actor, Log, ThreadEntry } from "../../../supervision/actor.ts"
-import { Replica, type StateUpdate } from "../../../supervision/desired-state.ts"
+import { DesiredStateReplica, type StateUpdate } from "../../../supervision/desired-state.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startSystem } from "../../../supervision/system.ts"
@@ -230,13 +230,13 @@ interface Subscribe<R> {
 function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
   const received: Received<M> = []
   const state: { subscriber: ActorRef<R> | undefined } = { subscriber: undefined }
-  let replica = new Replica()
+  let replica = new DesiredStateReplica()
   let lose: (() => void) | undefined
   const actor: Actor<unknown, unknown, M> = {
     kind: "recorder",
     start() {
       state.subscriber = undefined
-      replica = new Replica()
+      replica = new DesiredStateReplica()
       received.push([])
       return undefined
     },

@@ -8,7 +8,7 @@ import type {
 import type { BgpCommand, DesiredPeer } from "../../../actors/session/messages.ts"
 import { PeerTable } from "../../../actors/session/peer-table.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { Replica, type StateUpdate } from "../../../supervision/desired-state.ts"
+import { DesiredStateReplica, type StateUpdate } from "../../../supervision/desired-state.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 
 /** An address of a layer 2 table. The role defaults to `own`. */
@@ -30,7 +30,7 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new Replica<Layer2TableHeader, Ip, Layer2Address>()
+  const replica = new DesiredStateReplica<Layer2TableHeader, Ip, Layer2Address>()
   const withRole = (wanted: Layer2Address["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))

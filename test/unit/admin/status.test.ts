@@ -8,7 +8,7 @@ import test from "ava"
 import { createCease } from "../../../protocols/bgp/notification.ts"
 import { ceaseSubcode } from "../../../protocols/bgp/iana.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
-import { conversions } from "../../../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
@@ -29,7 +29,11 @@ const address = `127.9.${(process.pid >> 8) & 255}.${process.pid & 255}`
 
 /** Starts a speaker process with one node, one Service, one responsive peer and one unreachable peer. */
 async function setUp(fake: FakePeer) {
-  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
+  const server = await startEmbeddedApi({
+    listen: [{}],
+    definitions: customResourceDefinitions,
+    conversions: convertersByCrdName,
+  })
   const { objects } = server
   const put = (apiVersion: string, kind: string, name: string, rest: object, at: string | undefined = namespace) =>
     objects.put({ apiVersion, kind, metadata: { name, ...(at === "" ? {} : { namespace: at }) }, ...rest })

@@ -5,7 +5,7 @@ import path from "node:path"
 import { stringify } from "yaml"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
-import { conversions } from "../../../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { endpoints, machines, nodes, peer, pool, resource, service } from "../../support/cli/small-cluster.ts"
@@ -106,7 +106,11 @@ test("plan reads files, prints text or JSON, and signals a change by its exit co
 })
 
 test("a cluster gives the same results as files", async (t) => {
-  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
+  const server = await startEmbeddedApi({
+    listen: [{}],
+    definitions: customResourceDefinitions,
+    conversions: convertersByCrdName,
+  })
   t.teardown(() => server.close())
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } })
   for (const object of present) {

@@ -9,13 +9,17 @@ import { parse } from "yaml"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { listCompletions } from "../../../cli/complete.ts"
 import { createTroupeProgram } from "../../../cli/program.ts"
-import { conversions } from "../../../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { productionObjects } from "../../support/dashboard/production.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
 const test = ava.serial
-const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
+const server = await startEmbeddedApi({
+  listen: [{}],
+  definitions: customResourceDefinitions,
+  conversions: convertersByCrdName,
+})
 for (const object of productionObjects()) server.objects.put(object)
 ava.after.always(() => server.close())
 

@@ -11,7 +11,7 @@ import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { createKubeClient } from "../../../lab/kube.ts"
 import * as objects from "../../../lab/objects.ts"
-import { until } from "../../../lab/wait.ts"
+import { pollUntil } from "../../../lab/wait.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { frrK8sDefinitions } from "../../support/frr/kinds.ts"
 import { get } from "../../support/cli/get.ts"
@@ -168,7 +168,7 @@ requires(linux).serial("a speaker that returns to native BGP deletes its FRRConf
     api.objects.put({ apiVersion, kind, metadata: { name, namespace }, spec: {} })
   daemon("speaker", ...quiet, "--node-name=a", `--frrk8s-namespace=${namespace}`, `--kubeconfig=${kubeconfig(api.url)}`)
   const names = () => api.objects.list(apiVersion, kind, namespace).map(({ metadata }) => metadata.name)
-  await until("the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
+  await pollUntil("the object of this node to go", 60_000, async () => !names().includes("metallb-a"))
   t.deepEqual(names(), ["metallb-b", "mine"])
 })
 
@@ -194,7 +194,7 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
     `--kubeconfig=${kubeconfig(placeholder.url)}`,
     `--debug-socket=${socket}`,
   )
-  await until("the controller to log that the API server is unreachable", 60_000, async () =>
+  await pollUntil("the controller to log that the API server is unreachable", 60_000, async () =>
     controller.lines().some((line) => JSON.stringify(line).includes("connection refused")) ? true : undefined,
   )
   const disabled = controller.lines().find(({ msg }) => String(msg).startsWith("webhooks are disabled"))
@@ -212,11 +212,11 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
     metadata: { name: "p", namespace: objects.systemNamespace },
     spec: { addresses: ["192.0.2.0/30"] },
   })
-  await until("readiness", 45_000, async () =>
+  await pollUntil("readiness", 45_000, async () =>
     (await get({ socketPath: socket }, "/readyz")).status === 200 ? true : undefined,
   )
   await cluster.apply(objects.buildService("web"))
-  await until("an address", 10_000, async () => {
+  await pollUntil("an address", 10_000, async () => {
     const { body } = await get({ socketPath: socket }, "/metrics")
     return body.includes('metallb_allocator_addresses_in_use_total{pool="p"} 1') ? true : undefined
   })
@@ -247,7 +247,7 @@ test.serial("with --exit-with-stdin it ends when standard input does", async (t)
     `--kubeconfig=${kubeconfig("http://127.0.0.1:65123")}`,
     "--exit-with-stdin",
   )
-  await until("the first line", 60_000, async () => (controller.lines().length > 1 ? true : undefined))
+  await pollUntil("the first line", 60_000, async () => (controller.lines().length > 1 ? true : undefined))
   controller.child.stdin.end()
   t.is((await controller.ended).code, 0)
 })
@@ -273,7 +273,7 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
     `--metrics-cert-dir=${certificates}`,
   )
   const debugGet = (at: string) => get({ socketPath: socket }, at).catch(() => undefined)
-  await until("readiness", 45_000, async () => ((await debugGet("/readyz"))?.status === 200 ? true : undefined))
+  await pollUntil("readiness", 45_000, async () => ((await debugGet("/readyz"))?.status === 200 ? true : undefined))
   const messages = controller.lines().map(({ msg }) => msg)
   t.true(
     messages.includes(`cannot open the health port: cannot listen on 0.0.0.0:${port}: the address is in use; retrying`),
@@ -295,7 +295,7 @@ test.serial("a port that cannot be opened is logged, counted and retried, and bl
     ],
   )
   blocker.close()
-  await until("the health port", 60_000, async () =>
+  await pollUntil("the health port", 60_000, async () =>
     (await open()).some(([, name, value]) => name === "health" && value === "1") ? true : undefined,
   )
   t.like(await get({ host: "127.0.0.1", port }, "/readyz"), { status: 200 })
@@ -329,7 +329,7 @@ requires(linux).serial("the health port answers during a slow start", async (t) 
   const args = ["--namespace=metallb-system", "--port=0", `--health-probe-port=${port}`, `--kubeconfig=${file}`]
   const speaker = daemon("speaker", "--node-name=a", ...args)
   const at = { host: "127.0.0.1", port }
-  await until("the health port", 60_000, async () => get(at, "/healthz").catch(() => undefined))
+  await pollUntil("the health port", 60_000, async () => get(at, "/healthz").catch(() => undefined))
   t.deepEqual(await get(at, "/readyz"), { status: 503, body: "not ready: the daemon is starting\n" })
   fs.writeFileSync(go, "")
   t.is((await speaker.ended).code, 1)

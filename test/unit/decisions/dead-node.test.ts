@@ -1,7 +1,7 @@
 // Each row adds evidence that keeps a node from being declared dead.
 import test from "ava"
 import {
-  decideNodeState,
+  decideDeadNode,
   type DeadNodeEvidence,
   type DeadNodeReason,
   describeDeadNodeReason,
@@ -71,7 +71,7 @@ const rows: readonly Row[] = [
 ]
 for (const [name, change, expected] of rows) {
   test(name, (t) => {
-    const { decision, reasons } = decideNodeState({ ...evidence, ...change })
+    const { decision, reasons } = decideDeadNode({ ...evidence, ...change })
     t.is(decision === "dead" ? "dead" : reasons.at(-1)?.rule, expected)
     for (const reason of reasons) t.notRegex(describeDeadNodeReason(reason), /undefined|NaN|Infinity/)
   })

@@ -14,7 +14,7 @@ import type {
   ObservedInterface,
   Observations,
   ObservedReply,
-  SessionAttempts,
+  BgpConnectionAttempts,
 } from "../../../diagnosis/observations.ts"
 import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -481,7 +481,7 @@ const sessionFaults: Readonly<Record<string, readonly [DiagnosisCause, "none" | 
 
 for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.entries(sessionFaults))
   test(`no BGP session: ${name}`, (t) => {
-    const attempts: SessionAttempts = {
+    const attempts: BgpConnectionAttempts = {
       unsigned: { observation: unsigned },
       fromOtherAddress: { observation: { ...other, from: "192.0.2.111" } },
       toClosedPort: { observation: { ...closed, port: 1790 } },

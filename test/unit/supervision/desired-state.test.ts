@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
 import { setOrDelete } from "../../../common/collections.ts"
-import { DesiredState, Replica, type StateUpdate } from "../../../supervision/desired-state.ts"
+import { DesiredState, DesiredStateReplica, type StateUpdate } from "../../../supervision/desired-state.ts"
 
 const small = fc.nat(4)
 const step = fc.record({
@@ -27,7 +27,7 @@ test("a replica holds only states that its owner had, and the newest after one v
     let uid = 0
     const newOwner = () =>
       new DesiredState<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
-    let [owner, replica, requests] = [newOwner(), new Replica<number, number, number>(), 0]
+    let [owner, replica, requests] = [newOwner(), new DesiredStateReplica<number, number, number>(), 0]
     /** The state that a recipient derives from the changed keys alone. */
     const derived = new Map<number, number>()
     const textOf = ({ header, entries }: typeof owner | typeof replica) =>
@@ -56,7 +56,7 @@ test("a replica holds only states that its owner had, and the newest after one v
       if (kind === "resync" && requests > 0) send(owner.fullUpdate())
       if (kind === "resync" || kind === "lose-resync") requests = 0
       if (kind === "crash-replica") {
-        replica = new Replica()
+        replica = new DesiredStateReplica()
         derived.clear()
       }
     }

@@ -4,7 +4,7 @@ import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
 import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
 import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
-import type { PacketSocket, TcpConnection, UdpPort, Environment } from "../../../supervision/environment.ts"
+import type { PacketSocket, TcpConnection, BoundUdpSocket, Environment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../../support/supervision/harness.ts"
 
 const withinMs = 600_000
@@ -14,7 +14,7 @@ function systemOn(environment: Environment): System {
 }
 
 /** Greets the others by UDP, and crashes now and then. */
-const greeter: Actor<{ readonly address: string }, UdpPort, "greet" | Uint8Array> = {
+const greeter: Actor<{ readonly address: string }, BoundUdpSocket, "greet" | Uint8Array> = {
   kind: "greeter",
   async start({ address }, context) {
     const opened = await context.environment.network.openUdp(
@@ -92,7 +92,12 @@ test("virtual hours pass instantly, and a failed wait names the seed", async (t)
   t.is(sim.nowMs(), 3_600_100)
 })
 
-async function openUdp(sim: Simulator, environment: Environment, address: string, got: string[]): Promise<UdpPort> {
+async function openUdp(
+  sim: Simulator,
+  environment: Environment,
+  address: string,
+  got: string[],
+): Promise<BoundUdpSocket> {
   const handlers = { datagram: (bytes: Uint8Array) => void got.push(Buffer.from(bytes).toString()), error: () => {} }
   const opened = await sim.settle(environment.network.openUdp({ address, port: 7 }, handlers), { withinMs: 1 })
   if (!opened.ok) throw new Error(opened.error.message)

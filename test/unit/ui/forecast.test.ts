@@ -1,6 +1,6 @@
 import test from "ava"
 import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
-import { estimateFullInMs } from "../../../ui/model/forecast.ts"
+import { estimatePoolExhaustionMs } from "../../../ui/model/forecast.ts"
 
 const dayMs = 86_400_000
 
@@ -37,17 +37,17 @@ test("a pool that released one address and assigned three in four days is full a
     entry(3, "address-assigned", "192.0.2.4"),
   ]
   // Usage grew by two in four days, and twelve are free.
-  t.is(estimateFullInMs(pool, past, 4 * dayMs), 24 * dayMs)
+  t.is(estimatePoolExhaustionMs(pool, past, 4 * dayMs), 24 * dayMs)
 })
 
 test("there is no forecast for a pool that does not grow or for a short history", (t) => {
   t.is(
-    estimateFullInMs(
+    estimatePoolExhaustionMs(
       pool,
       [entry(0, "address-assigned", "192.0.2.2"), entry(1, "address-released", "192.0.2.9")],
       4 * dayMs,
     ),
     undefined,
   )
-  t.is(estimateFullInMs(pool, [entry(0, "address-assigned", "192.0.2.2")], dayMs / 2), undefined)
+  t.is(estimatePoolExhaustionMs(pool, [entry(0, "address-assigned", "192.0.2.2")], dayMs / 2), undefined)
 })

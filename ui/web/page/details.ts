@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { Explanation } from "../../../admin/planning/explain.ts"
+import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
 import type { Advice, Diagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
 import type { Timeline, ServiceModel } from "../../model/view-model.ts"
 
@@ -8,7 +8,7 @@ import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
 import { EventItem } from "./events.ts"
 
-type Explained = Explanation & {
+type Explained = ServiceExplanation & {
   /** The eligible nodes, starting with the announcing one. */
   readonly order: readonly string[]
 }
@@ -16,7 +16,7 @@ type Explained = Explanation & {
 /** Fetches the explanation of a Service, and again whenever the Service changes. */
 export function useExplanation(serviceModel: ServiceModel | undefined): Explained | undefined {
   const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`
-  const { answer: explained } = useRequest<Explanation | null>(path, { state: JSON.stringify(serviceModel) })
+  const { answer: explained } = useRequest<ServiceExplanation | null>(path, { state: JSON.stringify(serviceModel) })
   if (serviceModel === undefined || !explained) return undefined
   const others = explained.announcements.order.filter((node) => !serviceModel.layer2.includes(node))
   return { ...explained, order: [...serviceModel.layer2, ...others] }

@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import type { TimelineEvent } from "../../model/view-model.ts"
-import { formatClock, formatDate } from "./format.ts"
+import { formatTimeOfDay, formatDate } from "./format.ts"
 import { toHref } from "./route.ts"
 
 const maxShown = 30
@@ -21,11 +21,11 @@ export function EventItem({
   onSelect,
   isDimmed,
 }: EventItemProps) {
-  const time = html`<time class="mono" title=${formatDate(atMs)}>${formatClock(atMs)}</time>`
+  const time = html`<time class="mono" title=${formatDate(atMs)}>${formatTimeOfDay(atMs)}</time>`
   const title = service && view ? html`<a href=${toHref({ view, service })}>${text}</a>` : text
   return html`
     <li class=${isDimmed === true ? "muted" : ""}>
-      ${onSelect ? html`<button type="button" aria-label=${`Show the map at ${formatClock(atMs)}`} onClick=${() => onSelect(atMs)}>${time}</button>` : time}
+      ${onSelect ? html`<button type="button" aria-label=${`Show the map at ${formatTimeOfDay(atMs)}`} onClick=${() => onSelect(atMs)}>${time}</button>` : time}
       <i class=${`mark ${severity}`}></i>
       <div>
         ${details ? html`<details><summary>${text}</summary>${details.map((line) => html`<small>${line}</small>`)}</details>` : title}

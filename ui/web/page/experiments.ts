@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { Experiment } from "../../model/view-model.ts"
+import type { InjectableFault } from "../../model/view-model.ts"
 import { request, type RequestError } from "./api.ts"
 
 const names = {
@@ -11,14 +11,14 @@ const names = {
 
 interface ExperimentsProps {
   /** The experiments of one node. */
-  readonly experiments: readonly Experiment[]
+  readonly experiments: readonly InjectableFault[]
   readonly report: (text: string) => void
 }
 
 /** Shows the buttons that inject and repair faults in a lab. */
 export function ExperimentButtons({ experiments, report }: ExperimentsProps) {
   const [busy, setBusy] = useState(false)
-  const change = async (experiment: Experiment) => {
+  const change = async (experiment: InjectableFault) => {
     setBusy(true)
     const wanted = JSON.stringify({ ...experiment, broken: !experiment.broken })
     report(await request<string>("experiment", wanted).then(String, (thrown) => (thrown as RequestError).message))

@@ -3,7 +3,7 @@ export const formatCount = (count: number, one: string): string =>
   `${count.toLocaleString("en")} ${one}${count === 1 ? "" : "s"}`
 
 /** Formats Unix milliseconds as local time: `14:05:09`. */
-export const formatClock = (ms: number): string => new Date(ms).toLocaleTimeString("en-GB")
+export const formatTimeOfDay = (ms: number): string => new Date(ms).toLocaleTimeString("en-GB")
 
 /** Formats Unix milliseconds as a local date: `2026-12-17`. */
 export const formatDate = (ms: number): string => new Date(ms).toLocaleDateString("en-CA")

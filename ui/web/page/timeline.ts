@@ -4,7 +4,7 @@ import type { TimelineEvent, Timeline, ViewModel } from "../../model/view-model.
 
 import { useRequest } from "./use-request.ts"
 import { MapView } from "./map.ts"
-import { formatClock, formatDate, formatTimeSpan } from "./format.ts"
+import { formatTimeOfDay, formatDate, formatTimeSpan } from "./format.ts"
 import { EventItem } from "./events.ts"
 
 interface TimelineProps {
@@ -91,7 +91,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
   return html`
     <section class="card slider">
       <p>
-        <b>${atMs === undefined ? "Now" : `${formatDate(atMs)} ${formatClock(atMs)}`}</b>
+        <b>${atMs === undefined ? "Now" : `${formatDate(atMs)} ${formatTimeOfDay(atMs)}`}</b>
         ${atMs !== undefined && html`<span class="muted">${formatTimeSpan(nowMs - atMs)} ago</span>`}
         ${atMs !== undefined && html`<button type="button" onClick=${() => setAtMs(undefined)}>Back to now</button>`}
       </p>
@@ -105,7 +105,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
         })}
       </svg>
       <input type="range" aria-label="Moment" min=${fromMs} max=${nowMs} value=${atMs ?? nowMs} step="1" onInput=${moved} />
-      <p class="muted ends"><span>${formatDate(fromMs)} ${formatClock(fromMs)}</span><span>now</span></p>
+      <p class="muted ends"><span>${formatDate(fromMs)} ${formatTimeOfDay(fromMs)}</span><span>now</span></p>
     </section>
   `
 }

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url"
 import { isMainThread, Worker } from "node:worker_threads"
 import { usePermittedCapabilities } from "../../../../io/capabilities.ts"
-import { createPacketPort } from "../../../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../../../io/packet-port.ts"
 import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 // Runs bundled in the image, and checks whether a worker thread may open a packet socket.
@@ -12,7 +12,10 @@ if (isMainThread) {
   usePermittedCapabilities()
   const loop = createPollLoop()
   const loopback = 1
-  const opened = createPacketPort(loop).open({ interfaceIndex: loopback, frames: "arp" }, { frame() {}, error() {} })
+  const opened = createPacketSocketApi(loop).open(
+    { interfaceIndex: loopback, frames: "arp" },
+    { frame() {}, error() {} },
+  )
   console.log(opened.ok ? "opened" : opened.error.code)
   loop.stop()
 }

@@ -3,11 +3,11 @@
 import { createInterface } from "node:readline"
 import { importRouteProtocolId } from "../../../../actors/session/kernel-plan.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
-import { createRoutingPort } from "../../../../io/routing.ts"
+import { createKernelRoutingApi } from "../../../../io/routing.ts"
 import { network } from "../../../support/session/network.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
-const speaker = startSpeaker({ parts: { network, routing: createRoutingPort(importRouteProtocolId) } })
+const speaker = startSpeaker({ parts: { network, routing: createKernelRoutingApi(importRouteProtocolId) } })
 const print = (line: unknown): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
 let version = 0
 let logged = 0

@@ -3,7 +3,7 @@ import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_pr
 import { once } from "node:events"
 import { createInterface } from "node:readline"
 import type { BgpReport, DesiredPeer, SessionReport } from "../../../../actors/session/messages.ts"
-import type { PeerImport } from "../../../../config/snapshot.ts"
+import type { PeerImportSettings } from "../../../../config/snapshot.ts"
 import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
@@ -154,7 +154,7 @@ async function setUp(t: ExecutionContext, ...routers: readonly { start(): Promis
   t.teardown(() => Promise.all(routers.map((one) => one.stop())))
   await Promise.all(routers.map((one) => one.start()))
 }
-const peer = (title: string, link: Link, peerASN: number, settings: Partial<PeerImport> = {}): DesiredPeer => ({
+const peer = (title: string, link: Link, peerASN: number, settings: Partial<PeerImportSettings> = {}): DesiredPeer => ({
   name: title,
   session: {
     myASN: 64512,

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { isDeepStrictEqual } from "node:util"
 import type { SyscallResult } from "../../../../io/outcome.ts"
-import { createPacketPort } from "../../../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../../../io/packet-port.ts"
 import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 const ip = (...commands: readonly string[]) => execFileSync("ip", ["-batch", "-"], { input: commands.join("\n") })
@@ -14,7 +14,7 @@ function valueOf<Value>(outcome: SyscallResult<Value>): Value {
 }
 
 const loop = createPollLoop()
-const port = createPacketPort(loop)
+const port = createPacketSocketApi(loop)
 const cached = () => valueOf(port.interfaces("cached"))
 
 async function until(holds: () => boolean): Promise<void> {

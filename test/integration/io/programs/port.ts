@@ -1,8 +1,8 @@
 // Runs a packet port on the main thread. Commands and events are JSON lines.
 import { createInterface } from "node:readline"
-import { createPacketPort } from "../../../../io/packet-port.ts"
+import { createPacketSocketApi } from "../../../../io/packet-port.ts"
 import { createPollLoop } from "../../../../io/poll-loop.ts"
-import type { PacketFilter, PacketPort, PacketSocket } from "../../../../supervision/environment.ts"
+import type { PacketFilter, PacketSocketApi, PacketSocket } from "../../../../supervision/environment.ts"
 
 export type PortCommand =
   | { readonly kind: "interfaces" }
@@ -14,7 +14,7 @@ export type PortCommand =
   | { readonly kind: "close" }
 
 const loop = createPollLoop()
-const port: PacketPort = createPacketPort(loop)
+const port: PacketSocketApi = createPacketSocketApi(loop)
 let socket: PacketSocket | undefined
 
 const print = (line: Readonly<Record<string, unknown>>) => process.stdout.write(`${JSON.stringify(line)}\n`)

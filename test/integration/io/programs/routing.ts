@@ -1,13 +1,13 @@
 // Runs the routing port of this network namespace. Each JSON line on standard input gets one line in response.
 import { createInterface } from "node:readline"
-import { type RoutingChange, createRoutingPort } from "../../../../io/routing.ts"
+import { type RoutingChange, createKernelRoutingApi } from "../../../../io/routing.ts"
 
 export type RoutingCommand =
   | { readonly kind: "ours" }
   | { readonly kind: "apply"; readonly changes: readonly RoutingChange[] }
   | { readonly kind: "reach"; readonly address: string; readonly device?: string }
 
-const port = createRoutingPort(179)
+const port = createKernelRoutingApi(179)
 let requestCount = 0
 
 function perform(command: RoutingCommand): unknown {

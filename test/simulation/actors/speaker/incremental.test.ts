@@ -6,7 +6,7 @@ import fc from "fast-check"
 import type { Member } from "../../../../cluster/messages.ts"
 import { hashAddress } from "../../../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../../../config/facts.ts"
-import { maxAliveAhead } from "../../../../decisions/announcement/failover-rank.ts"
+import { maxLiveSpeakersAhead } from "../../../../decisions/announcement/failover-rank.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -147,7 +147,7 @@ async function assertFullElections(it: Speaker): Promise<void> {
       .find((entry) => entry.ip === decision.ips[0])
       ?.ahead?.filter((name) => candidates.includes(name))
     if (place !== 0)
-      assert.deepEqual(ahead, place > 0 && place <= maxAliveAhead ? candidates.slice(0, place) : undefined)
+      assert.deepEqual(ahead, place > 0 && place <= maxLiveSpeakersAhead ? candidates.slice(0, place) : undefined)
   }
 }
 

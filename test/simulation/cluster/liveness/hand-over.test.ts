@@ -1,7 +1,7 @@
 // Make before break: the old leader answers until the new one has started.
 import test from "ava"
 import { SegmentLiveness } from "../../../../cluster/liveness/segment.ts"
-import type { AnswerOverrides, SegmentConfig, RankedAddress } from "../../../../cluster/liveness/state.ts"
+import type { ElectionOverrides, SegmentConfig, RankedAddress } from "../../../../cluster/liveness/state.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
@@ -24,7 +24,7 @@ function setUp(liveness = true) {
   })
   return {
     publish: (...addresses: readonly RankedAddress[]) => segment.update(desired(...addresses)),
-    adopt: (adopt: AnswerOverrides, ...addresses: readonly RankedAddress[]) =>
+    adopt: (adopt: ElectionOverrides, ...addresses: readonly RankedAddress[]) =>
       segment.update(desired(...addresses), undefined, adopt),
     claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
     pass: (ms: number) => host.run(segment, ms),

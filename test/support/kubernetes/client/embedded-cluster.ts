@@ -5,7 +5,7 @@ import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
 import { type KubernetesClusterApi, createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadCluster } from "../../../../kubernetes/client/load.ts"
 import { type EmbeddedApi, type KubeObject, startEmbeddedApi } from "../../../../api-server/index.ts"
-import { conversions } from "../../../../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { accelerated, kubeconfig, memoryLog, temporaryDirectory, until } from "./fake-api.ts"
@@ -14,7 +14,11 @@ export const ours = "metallb-system"
 
 /** Starts the embedded API server with the install namespace, the CRDs and two Troupe Pods, and creates clients for it. */
 export async function embeddedCluster(t: ExecutionContext) {
-  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
+  const server = await startEmbeddedApi({
+    listen: [{}],
+    definitions: customResourceDefinitions,
+    conversions: convertersByCrdName,
+  })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: ours } })
   const pod = (name: string) =>
     server.objects.create({

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import test from "ava"
 import { HistoryBuffer } from "../../../../actors/history/entry-list.ts"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
-import type { RecordedFact } from "../../../../actors/history/facts.ts"
+import type { RecordedDecisionInput } from "../../../../actors/history/facts.ts"
 import { replayDecisions } from "../../../../actors/history/replay.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
@@ -22,10 +22,12 @@ async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
 }
 
 /** Returns the lines that a small history keeps. */
-function newest(own: Disk): readonly (HistoryEntry | RecordedFact)[] {
+function newest(own: Disk): readonly (HistoryEntry | RecordedDecisionInput)[] {
   const list = new HistoryBuffer(20, "a")
   for (const one of own.recorded()) list.add(one)
-  return list.read({ subjects: [], facts: true }).lines.map((line) => JSON.parse(line) as HistoryEntry | RecordedFact)
+  return list
+    .read({ subjects: [], facts: true })
+    .lines.map((line) => JSON.parse(line) as HistoryEntry | RecordedDecisionInput)
 }
 
 const seeds = Array.from({ length: Number(process.env["SEEDS"] ?? 5) }, (_, i) => i + 1)
@@ -59,7 +61,10 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
 
   // Adding the exclude label to the facts changes the decision, as a different version might.
   const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }
-  const excluded = (line: RecordedFact): RecordedFact => ({ ...line, value: { ...(line.value as object), labels } })
+  const excluded = (line: RecordedDecisionInput): RecordedDecisionInput => ({
+    ...line,
+    value: { ...(line.value as object), labels },
+  })
   write(lines.map((line) => (line.type === "fact" && line.subject === `node ${host}` ? excluded(line) : line)))
   const other = await run(file)
   t.is(other.code, 2, other.out)

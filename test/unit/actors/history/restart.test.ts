@@ -6,7 +6,7 @@ import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { historyActor, historyMailbox, historyRef } from "../../../../actors/history/history.ts"
 import type { HistoryCommand, HistoryMetrics, HistoryPage } from "../../../../actors/history/messages.ts"
 import { HistoryFileWriter } from "../../../../daemon/history-files.ts"
-import { until } from "../../../../lab/wait.ts"
+import { pollUntil } from "../../../../lab/wait.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { startSystem } from "../../../../supervision/system.ts"
@@ -164,7 +164,7 @@ test("the history works in memory if its directory is not writable", async (t) =
   await only.end().catch(() => undefined)
   const other = startProcess(t, "/proc/no-such-place/speaker.jsonl")
   other.record(assigned)
-  await until("the loss to be counted", answerWithinMs, async () =>
+  await pollUntil("the loss to be counted", answerWithinMs, async () =>
     (await other.counts()).lost === 1 ? true : undefined,
   )
   t.is((await other.entries()).length, 1)
@@ -189,7 +189,7 @@ test("the history recovers from its file after repeated crashes", async (t) => {
   for (let i = 0; i < 3; i++) {
     await one.entries()
     t.true(await one.system.kill("/history/entries"))
-    await until("it to be back", answerWithinMs, async () => {
+    await pollUntil("it to be back", answerWithinMs, async () => {
       const [history] = (await one.system.snapshot()).children
       return history?.children[0]?.status === "running" ? true : undefined
     })

@@ -7,7 +7,7 @@ import { broadcastMac, formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startSystem } from "../../../../supervision/system.ts"
-import type { PacketPort, PacketSocket, Environment } from "../../../../supervision/environment.ts"
+import type { PacketSocketApi, PacketSocket, Environment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 import { ip, mac } from "../../../support/arp/frames.ts"
 import { fullTable, type Layer2Entry } from "../../../support/speaker/tables.ts"
@@ -37,7 +37,7 @@ interface Fixture {
   kill(path: string): Promise<boolean>
 }
 
-function setUp(change: (packets: PacketPort) => Partial<PacketPort> = () => ({})): Fixture {
+function setUp(change: (packets: PacketSocketApi) => Partial<PacketSocketApi> = () => ({})): Fixture {
   const sim = simulate(1)
   const card = (...addresses: readonly string[]) => ({ interfaces: [{ name: "eth0", segment: "lan", addresses }] })
   const plain = sim.environment("a", card("10.0.0.1", "fe80::1"))

@@ -1,5 +1,5 @@
 import test from "ava"
-import { decideAnswer } from "../../../../actors/layer2/answers.ts"
+import { getAnnouncementLocation } from "../../../../actors/layer2/answers.ts"
 import { compileInterfacePattern, decideInterfaceUse } from "../../../../actors/layer2/selection.ts"
 import type { NetworkInterface } from "../../../../supervision/environment.ts"
 
@@ -117,8 +117,8 @@ test("the error for an invalid pattern names the field and the pattern", (t) => 
 })
 
 test("an interface answers only for own addresses that select it", (t) => {
-  t.is(decideAnswer("eth0", { role: "own", interfaces: "all" }), "here")
-  t.is(decideAnswer("eth0", { role: "own", interfaces: ["eth0", "eth1"] }), "here")
-  t.is(decideAnswer("eth2", { role: "own", interfaces: ["eth0", "eth1"] }), "elsewhere")
-  t.is(decideAnswer("eth0", { role: "standby", interfaces: "all" }), undefined)
+  t.is(getAnnouncementLocation("eth0", { role: "own", interfaces: "all" }), "here")
+  t.is(getAnnouncementLocation("eth0", { role: "own", interfaces: ["eth0", "eth1"] }), "here")
+  t.is(getAnnouncementLocation("eth2", { role: "own", interfaces: ["eth0", "eth1"] }), "elsewhere")
+  t.is(getAnnouncementLocation("eth0", { role: "standby", interfaces: "all" }), undefined)
 })

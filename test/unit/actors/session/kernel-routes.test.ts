@@ -11,7 +11,7 @@ import { buildOpen, defaultCapabilityOffer } from "../../../../protocols/bgp/ope
 import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
-import type { KernelRoute, KernelRule, RoutingChange, RoutingPort } from "../../../../supervision/environment.ts"
+import type { KernelRoute, KernelRule, RoutingChange, KernelRoutingApi } from "../../../../supervision/environment.ts"
 import { type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
@@ -114,7 +114,7 @@ test("the diff adds routes before it removes any, and skips unchanged ones", (t)
 })
 
 /** An in-memory kernel that can reject selected changes. */
-class FakeKernel implements RoutingPort {
+class FakeKernel implements KernelRoutingApi {
   readonly routes = new Map<string, KernelRoute>()
   readonly rules = new Map<string, KernelRule>()
   refuses: (change: RoutingChange) => string | undefined = () => undefined

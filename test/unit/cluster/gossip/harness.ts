@@ -1,6 +1,6 @@
 import { parseIp } from "../../../../protocols/ip.ts"
 import type { PacketMessage, PushPullNode, StreamMessage } from "../../../../protocols/memberlist/message.ts"
-import { versionBytes } from "../../../../protocols/memberlist/numbers.ts"
+import { memberlistVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
 import { decodePacket } from "../../../../protocols/memberlist/packet.ts"
 import { swimProfiles, type SwimSettings } from "../../../../cluster/swim/settings.ts"
 import {
@@ -92,9 +92,17 @@ export const addrOf = (name: string): Uint8Array => Uint8Array.of(10, 0, 0, host
 export const at = (name: string): string => `10.0.0.${hostOf(name)}:7946`
 
 export function aliveAt(node: string, incarnation: number): PacketMessage {
-  return { kind: "alive", node, incarnation, addr: addrOf(node), port: 7946, meta: undefined, vsn: versionBytes }
+  return {
+    kind: "alive",
+    node,
+    incarnation,
+    addr: addrOf(node),
+    port: 7946,
+    meta: undefined,
+    vsn: memberlistVersionBytes,
+  }
 }
 
 export function tableEntry(name: string, state = 0, incarnation = 1): PushPullNode {
-  return { name, addr: addrOf(name), port: 7946, meta: undefined, incarnation, state, vsn: versionBytes }
+  return { name, addr: addrOf(name), port: 7946, meta: undefined, incarnation, state, vsn: memberlistVersionBytes }
 }

@@ -1,13 +1,13 @@
 import test from "ava"
 import { decodeMessage, type PacketMessage, type PushPullNode } from "../../../../protocols/memberlist/message.ts"
-import { versionBytes } from "../../../../protocols/memberlist/numbers.ts"
+import { memberlistVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import {
   computeExpectedConfirmations,
   computePushPullDelayMs,
   computeRemainingSuspicionMs,
   computeRetransmitLimit,
-  computeSuspicionSpan,
+  computeSuspicionTimeoutRange,
 } from "../../../../cluster/swim/formulas.ts"
 import { swimProfiles } from "../../../../cluster/swim/settings.ts"
 import {
@@ -27,7 +27,7 @@ const { formulas } = vectors.golden
 test("the suspicion timeout matches memberlist", (t) => {
   for (const { profile, n, minMs, maxMs } of formulas.suspicionTimeout) {
     const settings = swimProfiles[profile.toLowerCase() as keyof typeof swimProfiles]
-    t.deepEqual(computeSuspicionSpan(settings, n), { minMs, maxMs }, `${profile}, ${n} nodes`)
+    t.deepEqual(computeSuspicionTimeoutRange(settings, n), { minMs, maxMs }, `${profile}, ${n} nodes`)
   }
   for (const { confirmations, k, minMs, maxMs, elapsedMs, remainingMs } of formulas.remainingSuspicion)
     t.is(computeRemainingSuspicionMs(confirmations, k, { minMs, maxMs }, elapsedMs), remainingMs)
@@ -56,7 +56,7 @@ test("the retransmit limit and the push/pull scale match memberlist", (t) => {
 const SELF = "self"
 const loopback = parseIp("127.0.0.1")
 if (!loopback) throw new Error("an address")
-const vsn = versionBytes
+const vsn = memberlistVersionBytes
 
 function startState(port = 7946): SwimState {
   const advertise = { address: loopback as NonNullable<typeof loopback>, port }

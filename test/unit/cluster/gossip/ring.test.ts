@@ -1,5 +1,5 @@
 import test from "ava"
-import { computeSuspicionSpan } from "../../../../cluster/swim/formulas.ts"
+import { computeSuspicionTimeoutRange } from "../../../../cluster/swim/formulas.ts"
 import { swimProfiles } from "../../../../cluster/swim/settings.ts"
 import { Ring } from "./ring.ts"
 
@@ -33,7 +33,7 @@ for (const size of [2, 3, 5, 10, 40]) {
   })
 
   test(`${size} nodes: all detect a failure within memberlist's bounds, and none earlier`, (t) => {
-    const { minMs } = computeSuspicionSpan(swimProfiles.lan, size)
+    const { minMs } = computeSuspicionTimeoutRange(swimProfiles.lan, size)
     for (const seed of seeds.slice(0, size > 20 ? 3 : seeds.length)) {
       const ring = formed(seed, size)
       ring.run(10_000 + seed * 137)

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto"
 import { inboundStreamLimits } from "../../../../cluster/stream-eviction.ts"
 import { KnownMemberAddresses } from "../../../../cluster/known-ring.ts"
 import type { SwimState } from "../../../../cluster/swim/state.ts"
-import { PeerKeys } from "../../../../cluster/peer-keys.ts"
+import { PeerEncryptionKeys } from "../../../../cluster/peer-keys.ts"
 import { GossipStreams } from "../../../../cluster/streams.ts"
 import type { StreamMessage } from "../../../../protocols/memberlist/message.ts"
 import { encodeStream } from "../../../../protocols/memberlist/stream.ts"
@@ -25,7 +25,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
     security: { keys: encrypted ? [key] : [], label },
     compress: false,
     sourceAddress: undefined,
-    peerKeys: new PeerKeys([]),
+    peerKeys: new PeerEncryptionKeys([]),
     sealing: () => undefined,
     inboundTimeoutMs: 10_000,
     ring,

@@ -5,7 +5,7 @@ import { computeFailoverRank } from "../../../../decisions/announcement/failover
 import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideService } from "../../../../decisions/announcement/service.ts"
 import { type ElectionFacts, buildElectionFacts } from "../../../../decisions/announcement/policies.ts"
-import { noSpread, type SpreadAssignment } from "../../../../decisions/announcement/spread.ts"
+import { emptySpreadAssignment, type SpreadAssignment } from "../../../../decisions/announcement/spread.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { hashAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../../../config/election-policy.ts"
@@ -19,7 +19,10 @@ const web = ip("192.0.2.10")
 const web6 = ip("2001:db8::5")
 
 type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets" | "claims">>
-const on = (metas: Readonly<Record<string, AdvertisedMeta>>, spread: SpreadAssignment = noSpread): ElectionFacts =>
+const on = (
+  metas: Readonly<Record<string, AdvertisedMeta>>,
+  spread: SpreadAssignment = emptySpreadAssignment,
+): ElectionFacts =>
   buildElectionFacts(
     new Map(
       ["alpha", "bravo", "charlie"].map(

@@ -7,7 +7,7 @@ import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import { loadCluster } from "../../../../kubernetes/client/load.ts"
 import { type EmbeddedApiOptions, startEmbeddedApi } from "../../../../api-server/index.ts"
-import { conversions } from "../../../../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import {
   accelerated,
@@ -19,7 +19,12 @@ import {
 
 /** Runs the real client against the embedded API server. */
 async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}) {
-  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions, ...more })
+  const server = await startEmbeddedApi({
+    listen: [{}],
+    definitions: customResourceDefinitions,
+    conversions: convertersByCrdName,
+    ...more,
+  })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } })
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { type EmbeddedApi, startEmbeddedApi } from "../../../../api-server/index.ts"
-import { conversions } from "../../../../kubernetes/resources/convert.ts"
+import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 
 /** Validation by the CRDs. Each row has a rule and its error message. */
@@ -9,7 +9,11 @@ const namespace = "metallb-system"
 const kinds = new Map(customResourceDefinitions.map(({ spec }) => [spec.names.kind, spec.names.plural]))
 
 async function serverOf(t: ExecutionContext): Promise<EmbeddedApi> {
-  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, conversions })
+  const server = await startEmbeddedApi({
+    listen: [{}],
+    definitions: customResourceDefinitions,
+    conversions: convertersByCrdName,
+  })
   t.teardown(() => server.close())
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   return server

@@ -1,5 +1,5 @@
 import test from "ava"
-import { resolveCollision, type Collision } from "../../../../protocols/bgp/collision.ts"
+import { resolveCollision, type CollisionResolution } from "../../../../protocols/bgp/collision.ts"
 import type { NegotiatedParameters } from "../../../../protocols/bgp/negotiation.ts"
 import { createSession, type Session, type State } from "../../../../protocols/bgp/session.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -12,7 +12,9 @@ const session = (state: State, ours = "10.0.0.1", theirs = "10.0.0.2", peerASN =
 }
 
 const states: readonly State[] = ["idle", "connect", "active", "open-sent", "open-confirm", "established"]
-const table: Readonly<Record<State, readonly [sent: Collision, confirm: Collision, established: Collision]>> = {
+const table: Readonly<
+  Record<State, readonly [sent: CollisionResolution, confirm: CollisionResolution, established: CollisionResolution]>
+> = {
   idle: ["second", "second", "second"],
   active: ["second", "second", "second"],
   connect: ["both", "second", "second"],

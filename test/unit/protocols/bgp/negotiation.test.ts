@@ -3,7 +3,13 @@ import { acceptOpen, type NegotiatedParameters } from "../../../../protocols/bgp
 import { type CapabilityOffer, buildOpen } from "../../../../protocols/bgp/open.ts"
 import { decode, encode } from "../../../../protocols/bgp/packet.ts"
 import { describeNotification, toHardReset, createNotification } from "../../../../protocols/bgp/notification.ts"
-import { type Event, createSession, type Session, type SessionOffer, step } from "../../../../protocols/bgp/session.ts"
+import {
+  type Event,
+  createSession,
+  type Session,
+  type SessionCapabilityOffer,
+  step,
+} from "../../../../protocols/bgp/session.ts"
 import { ip } from "./goldens.ts"
 
 const everything: CapabilityOffer = {
@@ -57,7 +63,7 @@ test("RFC 4760 §8: a peer that lists no family supports IPv4, and one that list
   t.deepEqual(agreed({ families: ["ipv4"] }, { families: ["ipv6"] }).families, [])
 })
 
-const offer: SessionOffer = { families: ["ipv4"], routeRefresh: true, gracefulRestart: { seconds: 120 } }
+const offer: SessionCapabilityOffer = { families: ["ipv4"], routeRefresh: true, gracefulRestart: { seconds: 120 } }
 const full = 2 ** 32 - 1
 const peerOpen = buildOpen(64513, 90, ip("192.0.2.2"), everything)
 const up: readonly Event[] = [

@@ -7,12 +7,12 @@ import {
   diffRibOut,
   type RibOutGroup,
   buildUpdates,
-  type RouteContext,
+  type RibOutContext,
   type RibBaseline,
 } from "../../../../protocols/bgp/rib-out.ts"
 import { ip, toHex } from "./goldens.ts"
 
-const ebgp: RouteContext = {
+const ebgp: RibOutContext = {
   myASN: 64512,
   peerASN: 64513,
   fourOctet: true,
@@ -22,7 +22,7 @@ const ebgp: RouteContext = {
     ipv6: { kind: "unreachable", reasons: "the peer does not support IPv6 unicast" },
   },
 }
-const ibgp: RouteContext = { ...ebgp, peerASN: 64512 }
+const ibgp: RibOutContext = { ...ebgp, peerASN: 64512 }
 const route = (prefix: string, localPref = 0, communities: readonly string[] = []): RibOutGroup => ({
   localPref,
   communities,
@@ -30,7 +30,7 @@ const route = (prefix: string, localPref = 0, communities: readonly string[] = [
 })
 
 /** Returns the UPDATEs for these routes given the peer's routes in `sent`, and updates `sent`. */
-function send(routes: readonly RibOutGroup[], sent: Map<string, string>, context: RouteContext): string[] {
+function send(routes: readonly RibOutGroup[], sent: Map<string, string>, context: RibOutContext): string[] {
   const summary: string[] = []
   for (const update of buildUpdates(diffRibOut(routes, sent, context), context)) {
     for (const { text } of update.prefixes) {
@@ -51,7 +51,7 @@ function send(routes: readonly RibOutGroup[], sent: Map<string, string>, context
 }
 
 test("MetalLB's routes encode to its golden bytes", (t) => {
-  const bytes = (context: RouteContext, ...routes: RibOutGroup[]): string[] =>
+  const bytes = (context: RibOutContext, ...routes: RibOutGroup[]): string[] =>
     [...buildUpdates(diffRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
   const marker = "ff".repeat(16)
   t.deepEqual(bytes(ebgp, route("198.51.100.7/32", 100, ["65535:65281"])), [
@@ -150,7 +150,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
   fc.assert(
     fc.property(
       fc.array(someSet, { minLength: 2, maxLength: 6 }),
-      fc.constantFrom<RouteContext["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "unwanted" }),
+      fc.constantFrom<RibOutContext["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "unwanted" }),
       (sets, ipv6) => {
         const context = { ...ebgp, nextHops: { ...ebgp.nextHops, ipv6 } }
         const sent = new Map<string, string>()

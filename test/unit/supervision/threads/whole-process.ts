@@ -2,7 +2,7 @@ import type { Actor } from "../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { createActorRef, startSystem } from "../../../../supervision/system.ts"
-import type { UdpPort } from "../../../../supervision/environment.ts"
+import type { BoundUdpSocket } from "../../../../supervision/environment.ts"
 import type { WorkerMessage } from "./worker.ts"
 
 const silent = () => {}
@@ -12,7 +12,7 @@ const system = startSystem({
   log: { debug: silent, info: silent, warn: silent, error: silent },
 })
 
-const top: Actor<undefined, UdpPort, { readonly replyTo: ActorRef<string> } | "tick" | "crash"> = {
+const top: Actor<undefined, BoundUdpSocket, { readonly replyTo: ActorRef<string> } | "tick" | "crash"> = {
   kind: "top",
   async start(_config, context) {
     context.timers.every("tick", 1, "tick")
