@@ -65,7 +65,8 @@ export const addClusterScopedOptions = (command: TroupeCommand, mismatch: "warn"
       const { namespace, troupeNamespace } = action.optsWithGlobals<{ namespace?: string; troupeNamespace?: string }>()
       command.setOptionValue("namespace", undefined)
       if (namespace === undefined || namespace === troupeNamespace) return
-      const message = "-n does not apply: this command covers all namespaces. Use --troupe-namespace for Troupe's own."
+      const message =
+        "-n does not apply: this command covers all namespaces. Use --troupe-namespace to name Troupe's namespace."
       if (mismatch === "refuse") throw new UserError(message)
       printError(`Warning: ${message}`)
     })

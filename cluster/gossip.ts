@@ -325,7 +325,12 @@ function logMemberEvent(
 ): void {
   const address = formatNodeAddress(node.addr)
   if (event === "conflict")
-    return recordError(state, "name-conflict", `${node.name} is also claimed at ${address} port ${node.port}`, context)
+    return recordError(
+      state,
+      "name-conflict",
+      `the node name ${node.name} is also used by the gossip member at ${address} port ${node.port}`,
+      context,
+    )
   context.log.info("node event - forcing sync", {
     "node addr": address,
     "node event": nodeEvents[event],

@@ -13,7 +13,7 @@ export function checkMemoryLimit(limitBytes: number): string | undefined {
   // 0 means that the limit is unknown.
   if (limitBytes === 0 || limitBytes >= minMib * mib) return undefined
   return (
-    `the memory limit of this Pod is ${Math.floor(limitBytes / mib)} MiB, and a speaker needs ${minMib} MiB or more: ` +
-    "it may answer too late, or not at all. Raise speaker.resources.limits.memory"
+    `the memory limit of this Pod is ${Math.floor(limitBytes / mib)} MiB, and a speaker needs ${minMib} MiB or more. ` +
+    "With less, the speaker may answer late or not at all. Raise speaker.resources.limits.memory"
   )
 }

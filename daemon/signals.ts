@@ -24,7 +24,7 @@ export function waitForSignal(log: Log, flags: Pick<FlagValues, "boolean">): Pro
           firstMs = performance.now()
           resolve({ reason: signal, hasFailed: false })
         } else if (performance.now() - firstMs > shutdownTimeoutMs) {
-          log.error("the shutdown hangs; this process ends now", { op: "shutdown", reason: signal })
+          log.error("the shutdown timed out; exiting now", { op: "shutdown", reason: signal })
           process.exit(1)
         }
       })

@@ -102,29 +102,29 @@ export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
 export function describeDeadNodeReason(reason: DeadNodeReason): string {
   switch (reason.rule) {
     case "silent":
-      return `it has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
+      return `the node has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
     case "answers":
-      return `it answers the speaker on ${reason.to}`
+      return `the node answers the speaker on ${reason.to}`
     case "answers-controller":
-      return "it answers the controller"
+      return "the node answers the controller's probe"
     case "probe-pending":
-      return "the controller is probing it"
+      return "the controller is still probing the node"
     case "no-reports":
-      return "no speaker reports it as unresponsive"
+      return "no speaker reports the node as unresponsive"
     case "single-report":
-      return "only one speaker reports this, and two are required"
+      return "only one speaker reports the node as unresponsive, and two are required"
     case "reported-late":
       return `the reports from ${reason.by.join(", ")} arrived late and are not confirmed yet`
     case "too-short":
-      return `it must be unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
+      return `a node counts as dead only after it has been unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-silent":
       return `${reason.others.join(", ")} ${reason.others.length === 1 ? "is" : "are"} unresponsive too, so the network may be partitioned`
     case "lease-renewed":
-      return "its kubelet is still renewing its Lease"
+      return "the node's kubelet is still renewing its Lease"
     case "cordoned":
-      return "it is cordoned for maintenance"
+      return "the node is cordoned for maintenance"
     case "node-not-ready":
-      return "Kubernetes has already marked it as not ready"
+      return "Kubernetes has already marked the node as not ready"
     case "recent-api-outage":
       return "the API server was recently unreachable, so reports may be stale"
     case "too-many-dead":

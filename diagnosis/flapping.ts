@@ -60,7 +60,7 @@ export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | un
     measured: series === undefined ? `${formatList(listServiceAddresses(input))} is in no pool` : describe(series),
     fix: [
       { text: "Disable the other load balancer. For k3s, start the servers with --disable=servicelb" },
-      { text: "Or separate the two with spec.loadBalancerClass" },
+      { text: "Or separate the two load balancers with spec.loadBalancerClass" },
     ],
     commands: [
       { run: `kubectl -n ${service.namespace} get service ${service.name} --watch --show-managed-fields -o yaml` },

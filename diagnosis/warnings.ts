@@ -38,7 +38,7 @@ function clusterWarnings({
 
 /** Formats the warning about pairs of running speakers that cannot reach each other by gossip. */
 export const describeGossipPartitions = (cuts: DiagnosisInput["gossipCuts"]): string =>
-  `gossip is cut between running speakers (${formatList(cuts.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
+  `running speakers cannot reach each other by gossip (${formatList(cuts.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
 
 function sessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
   const down = sessions.filter(({ state }) => state !== "established")

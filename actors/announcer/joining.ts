@@ -26,7 +26,7 @@ export function describeJoinBlocker({ config, facts, configuration, members }: J
   }
   if (configuration.snapshot === undefined) return "a valid configuration"
   if (speakerAddresses.length === 0) return "the addresses of the speaker Pods (the API server lists none)"
-  if (membership.received === undefined) return "its own gossip thread to start"
+  if (membership.received === undefined) return "the local gossip thread to start"
   const joined = new Set(membership.received.map(({ address }) => address))
   const silent = speakerAddresses.filter((address) => !joined.has(address))
   if (silent.length === 0) return undefined

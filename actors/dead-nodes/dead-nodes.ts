@@ -238,7 +238,11 @@ function logSuspicion(
   const rule = verdict.reasons.at(-1)?.rule
   if (rule === undefined || rule === "probe-pending" || rule === loggedRules.get(node)) return
   loggedRules.set(node, rule)
-  context.log.info("a silent node is not fenced", { event: "nodeSuspected", node, reason: textOf(verdict) })
+  context.log.info("an unresponsive node is not declared dead", {
+    event: "nodeSuspected",
+    node,
+    reason: textOf(verdict),
+  })
 }
 
 /** Returns the result of this controller's probe, or undefined if there is no recent one. */

@@ -10,7 +10,7 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
       return log.warn("taking over the address of a failed node", fields)
     }
     case "yielded":
-      return log.info("yielding the address to a better candidate", {
+      return log.info("yielding the address to a node that ranks higher in the election", {
         event: "yield",
         ip: event.ip,
         to: event.to,
@@ -19,7 +19,7 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
       })
     case "contested": {
       const { ip, by, mac, defended } = event
-      return log.warn("another member claims an address of this node", {
+      return log.warn("another speaker announces an address of this node", {
         event: "contest",
         ip,
         by,

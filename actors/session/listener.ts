@@ -132,7 +132,7 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
           incoming,
           secure(minimumTtl) {
             const done = tcp.setMinimumTtl?.(minimumTtl)
-            if (done === undefined) return "TTL security is not available here"
+            if (done === undefined) return "TTL security is not supported on this host"
             return done.ok ? undefined : done.error.message
           },
         }),

@@ -17,7 +17,7 @@ export function bfdChangeToBgpEvents(
   if (!now.up || before.up) return []
   // A connection attempt that started while the path was down may take long to time out, so restart it.
   if (session.state === "connect")
-    return [{ kind: "tcp-closed", error: "the attempt started before BFD was up" }, tryNow]
+    return [{ kind: "tcp-closed", error: "the connection attempt was restarted because BFD came up" }, tryNow]
   return session.state === "idle" || session.state === "active" ? [tryNow] : []
 }
 

@@ -40,7 +40,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
   const version = found.spec.versions.find(({ name }) => `${metallbGroup}/${name}` === apiVersion)
   if (version === undefined) {
     const known = found.spec.versions.map(({ name }) => `${metallbGroup}/${name}`).join(", ")
-    return failWith("apiVersion", `${asString(kind)} has no version ${asString(apiVersion)}; it has ${known}`)
+    return failWith("apiVersion", `${asString(kind)} has no version ${asString(apiVersion)}. Available: ${known}`)
   }
   // The API server ignores the status of an applied object.
   const { metadata: _, status: __, ...body } = object

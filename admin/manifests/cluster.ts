@@ -77,7 +77,7 @@ export async function listClusterObjects(
   const errors = (forbidden.length > 0 ? forbidden : failed.slice(0, 1)).map(
     ({ resource, failure }) => `cannot list ${resource}: ${failure}`,
   )
-  if (forbidden.length > 0) errors.push("`troupe get services` works with fewer rights.")
+  if (forbidden.length > 0) errors.push("`troupe get services` needs fewer RBAC permissions.")
   if (errors.length > 0) throw new UserError(errors.join("\n"))
   const objects = needed.flatMap((found) => ("objects" in found ? found.objects : []))
   const warnings: string[] = []

@@ -70,7 +70,7 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
       })
     else if (manifests.length < maxObjects) addObject(file, value, lineOf, manifests, errors)
     else if (manifests.length === maxObjects && errors.at(-1)?.file !== file)
-      errors.push({ file, line: lineOf(""), text: `more than ${maxObjects} objects: the rest is not read` })
+      errors.push({ file, line: lineOf(""), text: `only the first ${maxObjects} objects are read` })
   }
   // Large JSON dumps are parsed natively. The slower YAML parser runs only when a line number is needed.
   const json = jsonOf(text)

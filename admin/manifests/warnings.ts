@@ -47,13 +47,17 @@ export function* findConfigurationWarnings(facts: ConfigurationFacts): Iterable<
         matchesAnySelector(spec.ipAddressPoolSelectors ?? [], labels),
     )
     if (!announced) {
-      const text = "its addresses are assigned, but not reachable: no advertisement selects this pool"
+      const text = "no advertisement selects this pool, so its addresses are assigned but not reachable"
       yield { object: { kind: "IPAddressPool", name }, field: "", text }
     }
   }
   if (facts.bgpAdvertisements.length > 0 && facts.peers.length === 0)
     for (const { name } of facts.bgpAdvertisements)
-      yield { object: { kind: "BGPAdvertisement", name }, field: "", text: "it has no effect: there is no BGPPeer" }
+      yield {
+        object: { kind: "BGPAdvertisement", name },
+        field: "",
+        text: "this advertisement has no effect because there is no BGPPeer",
+      }
   yield* findPoolWarnings(facts)
   yield* findUnknownAnnotations("IPAddressPool", facts.pools)
   yield* findUnknownAnnotations("L2Advertisement", facts.l2Advertisements)
@@ -71,7 +75,7 @@ function* findUnknownAnnotations(
     for (const annotation of Object.keys(annotations)) {
       if (known.includes(annotation)) continue
       const list = known.length === 0 ? "" : `. Available: ${known.join(", ")}`
-      const text = `a ${kind} has no annotation ${annotation}${list}`
+      const text = `the annotation ${annotation} is unknown for kind ${kind}${list}`
       yield { object: { kind, name }, field: "metadata.annotations", text }
     }
 }

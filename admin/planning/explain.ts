@@ -134,7 +134,7 @@ function explainOne(
     notes: [
       ...errors.map(
         ({ object, text }) =>
-          `the pools are invalid, so the last valid ones stay active: ${object.kind} ${object.name}: ${text}`,
+          `the last valid pools stay active because ${object.kind} ${object.name} is invalid: ${text}`,
       ),
       ...facts.unreadable.map(
         ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
@@ -162,7 +162,7 @@ function describeRequest(service: ServiceFacts): readonly string[] {
     ...(pool === "" ? [] : [`pool ${pool}`]),
     ...(sharing === ""
       ? []
-      : [`may share its address with Services that have the sharing key ${sharing} and other ports`]),
+      : [`may share its address with Services that have the sharing key ${sharing} and use different ports`]),
     `ports ${ports.join(", ") || "none"}, externalTrafficPolicy ${externalTrafficPolicy || "Cluster"}`,
   ]
 }
@@ -191,7 +191,7 @@ function explainAllocation(
     pools: explainPools(service, pools, allocation.preview({ ...service, ingress: [] }).reasons),
     due:
       changed && ingress.join() !== service.ingress.map(({ ip }) => ip).join()
-        ? [`it should have ${ingress.join(", ") || "no address"}, but the controller has not updated it yet`]
+        ? [`the Service should have ${ingress.join(", ") || "no address"}, but the controller has not updated it yet`]
         : undefined,
   })
 }
@@ -273,7 +273,7 @@ function explainAnnouncements(
       ...unevaluated.map((node): NodeExplanation => {
         const reasons = [
           active.snapshots.has(node)
-            ? "no speaker Pod runs there"
+            ? "no speaker Pod runs on this node"
             : `no valid configuration: ${active.errors[0]?.text ?? ""}`,
         ]
         return { node, layer2: { announces: false, reasons }, bgp: { announces: false, reasons } }

@@ -254,7 +254,7 @@ function createComparer(
       announcements: compareAnnouncements(old, next),
       notes:
         assumed && addresses.length > 0
-          ? ["it has no endpoints yet, so the plan assumes a ready endpoint on every node"]
+          ? ["the Service has no endpoints yet, so the plan assumes a ready endpoint on every node"]
           : [],
     })
   }

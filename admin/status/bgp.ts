@@ -108,9 +108,9 @@ function describeImport({ imported }: SessionReport): string[][] {
   if (imported === undefined) return []
   const { accepted, maximum, surplus, rejected } = imported
   const left = Object.entries(rejected).filter(([, count]) => count > 0)
-  const more = surplus ? ", and there are more" : ""
+  const more = surplus ? "; the peer sent more" : ""
   return [
-    ["imported", `${accepted} routes of at most ${maximum}${more}`],
+    ["imported", `${accepted} routes (limit ${maximum})${more}`],
     ...(left.length === 0 ? [] : [["rejected", left.map(([reason, count]) => `${count} ${reason}`).join(", ")]]),
   ]
 }

@@ -91,7 +91,7 @@ function heartbeatRows(interfaces: Readonly<Record<string, HeartbeatStatus>>): s
 
 function policiesText({ state, reason, claims }: ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
-  return `by policy, ${claims} addresses claimed`
+  return `policies are active; this node claims ${claims} sticky addresses`
 }
 
 function witnessText({ displayUrl, up, claims, conflicts, yielded }: WitnessStatus): string {

@@ -36,7 +36,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
     yield createMigrationFinding(
       "first",
       "your rights",
-      `You may not ${forbidden.join(", ")}. Install as a cluster administrator.`,
+      `You lack the permission to ${forbidden.join(", ")}. Install as a cluster administrator.`,
     )
   const level = asStringMap(
     getObjectAt(

@@ -55,7 +55,7 @@ async function addStatusPages(
     const answer =
       page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
-      return [`${name}: the status is incomplete, starting at Service ${next}`]
+      return [`${name}: the status lacks Service ${next} and all Services after it`]
     files[`status-${page}.json`] = body = answer.body
   }
 }

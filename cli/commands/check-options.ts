@@ -5,7 +5,7 @@ import { addClusterOptions, createOutputOption } from "../connect-options.ts"
 export function addCheckCommand(program: TroupeCommand, exit: (code: number) => void): void {
   addClusterOptions(program.command("check"))
     .description("Check whether a cluster is ready for Troupe")
-    .requiredOption("--pre", "Run the pre-installation checks. Afterwards, use troupe status")
+    .requiredOption("--pre", "Run the pre-installation checks. After installing, use troupe status")
     .addOption(createOutputOption())
     .notes(`
 Checks the versions of Kubernetes and the nodes, your rights, host ports in use, kube-proxy, other load balancers, and CNIs

@@ -42,7 +42,7 @@ export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): 
   return withCluster(options, async (cluster) => {
     const left = await leftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
-      print("nothing of Troupe is left in this cluster")
+      print("Troupe has left nothing behind in this cluster.")
       return exitCode.ok
     }
     let failed = 0
@@ -54,7 +54,7 @@ export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): 
         printError(`troupe: cannot remove ${subject}: ${answer.error.message}`)
       } else print(yes ? `removed: ${subject}` : subject)
     }
-    if (!yes) print("\nNothing was changed. With --yes all of this is removed.")
+    if (!yes) print("\nNothing was changed. Use --yes to remove everything listed above.")
     return yes && failed === 0 ? exitCode.ok : exitCode.failed
   })
 }

@@ -130,10 +130,11 @@ async function collectAll(
   for (const daemon of daemons) await addDaemon(collecting, daemon)
   if (options.local) await addLocal(collecting)
   const { archive, errors } = collecting
-  for (const name of archive.counts().omitted) errors.push(`${name}: left out, the archive has reached --max-size`)
+  for (const name of archive.counts().omitted)
+    errors.push(`${name} was omitted because the archive has reached --max-size`)
   const { skipped } = collecting.scrubber
   if (skipped > 0)
-    errors.push(`${skipped} possible secrets were redacted in place, but not searched for in other files`)
+    errors.push(`${skipped} possible secrets were redacted where they were found, but copies in other files may remain`)
   if (errors.length > 0) await archive.addLast("errors.txt", collecting.scrubber.clean(`${errors.join("\n")}\n`))
 }
 

@@ -12,7 +12,7 @@ const nodeIn = (words: readonly string[]): string | undefined => parseCommandTar
 export function addDrainCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const common = (command: TroupeCommand): TroupeCommand =>
     addClusterScopedOptions(addDaemonOptions(command))
-      .option("--wait", "Wait until it has taken effect")
+      .option("--wait", "Wait until the change has taken effect")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
       .addOption(createOutputOption())
   common(program.command("drain [node...]"))

@@ -28,7 +28,7 @@ const pollMs = 100
 export async function runDrainCommand(named: string | undefined, options: DrainOptions): Promise<number> {
   const timeoutMs = parseTimeoutMs(options)
   if (named !== undefined && options.node !== undefined && named !== options.node)
-    throw new UserError(`${named} and --node ${options.node}: name only one node`)
+    throw new UserError(`The argument ${named} conflicts with --node ${options.node}. Name only one node.`)
   const node = named ?? options.node
   return withDaemons({ ...options, ...(node !== undefined && { node }) }, async ({ daemons, missing }) => {
     const [silent] = missing

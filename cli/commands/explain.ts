@@ -157,7 +157,7 @@ export function describeExplanation(explanation: FullExplanation): string {
   } = explanation
   const has = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
   const lines = [
-    ...(problem === undefined ? [] : [problem, `(what to do: troupe diagnose service ${service})`, ""]),
+    ...(problem === undefined ? [] : [problem, `For the fix, run: troupe diagnose service ${service}`, ""]),
     `Service ${service} ${has}${pool === undefined ? "" : ` from pool ${pool.replaceAll("\n", "\\n")}`}`,
     "",
     "Request",

@@ -6,7 +6,7 @@ import { addDaemonOptions, createOutputOption, addServiceOptions, daemonSelectio
 export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {
   const history = addServiceOptions(addDaemonOptions(program.command("history [target...]")))
     .description("Show past assignments, fail-overs and session changes")
-    .option("--since <duration>", "Only entries newer than 90s, 15m, 7d, or a time as for --at", "24h")
+    .option("--since <duration>", "Only entries newer than a duration (90s, 15m, 7d) or a time (see --at)", "24h")
     .option("--at <time>", 'Show the announcements at this time: "2026-12-17 03:12", local or with an offset')
     .option("--follow", "Keep printing new entries")
     .addOption(createOutputOption())

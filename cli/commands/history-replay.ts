@@ -69,7 +69,7 @@ const rowsOf = ({ by, was, now }: ReplayDifference & { readonly by: string }) =>
 function describeNow(now: ReplayDifference["now"]): string {
   if ("type" in now && now.type === "unchanged") return `changes nothing${now.reasons ? `: ${now.reasons}` : ""}`
   if ("type" in now) return describeHistoryEntry(now)
-  if (now.kind === "release") return "frees its addresses first"
+  if (now.kind === "release") return "releases the Service's addresses first"
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
   return `requests ${description} from pool ${now.pool}, which the recorded decision did not`
 }

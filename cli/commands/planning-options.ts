@@ -47,7 +47,7 @@ Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable
     .description("Show how applying manifests would change each Service")
     .addOption(files("Files, directories, or -").makeOptionMandatory())
     .addOption(recursive())
-    .option("-n, --namespace <name>", "Namespace of Services whose manifest names none")
+    .option("-n, --namespace <name>", "Namespace for Services that have none in their manifest")
     .addOption(createTroupeNamespaceOption())
     .addOption(state())
     .addOption(createLoadBalancerClassOption())
@@ -105,7 +105,7 @@ Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the 
     .command("configmap")
     .description("Convert the ConfigMap of MetalLB before 0.13 to resources")
     .addOption(new Option("-f, --filename <path>", "File with the ConfigMap, or -").makeOptionMandatory())
-    .option("--only-data", "The file contains only the inner YAML")
+    .option("--only-data", "The file holds only the value of the ConfigMap's key config")
     .option("--out <file>", "Output file (default: standard output)")
     .notes(`
 Reports renamed objects and ignored keys on standard error.

@@ -110,21 +110,21 @@ function behaviorChanges(
       impact: "different",
       kind: "L2Advertisement",
       names: objectNames("L2Advertisement", () => true),
-      text: "The virtual interfaces in the ConfigMap metallb-excludel2 stop announcing. MetalLB changed this in 0.13.10.",
+      text: "Addresses are no longer announced on the virtual interfaces that the ConfigMap metallb-excludel2 lists. MetalLB changed this in 0.13.10.",
     },
     {
       isApplicable: isOlderThan(installed, "0.14.0"),
       impact: "first",
       kind: "AddressPool",
       names: objectNames("AddressPool", () => true),
-      text: "This kind is not read. MetalLB removed it in 0.14. Replace it with an IPAddressPool and an advertisement.",
+      text: "Troupe does not read AddressPools. MetalLB removed this kind in 0.14. Replace it with an IPAddressPool and an advertisement.",
     },
     {
       isApplicable: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "Node",
       names: objectNames("Node", ({ unschedulable }) => unschedulable === true),
-      text: "A cordoned node announces again. MetalLB changed this in 0.15. Use troupe drain to take a node out.",
+      text: "Cordoning a node no longer stops its announcements. MetalLB changed this in 0.15. Use troupe drain to take a node out.",
     },
     {
       isApplicable: usedFrr && isOlderThan(installed, "0.15.0"),
@@ -148,7 +148,7 @@ function behaviorChanges(
       impact: "different",
       kind: "IPAddressPool",
       names: namesOf(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
-      text: "Released addresses are retained. If only those are left here, a new Service gets an address of the next pool (docs/backup.md).",
+      text: "A released address is retained for its last Service. If this pool has only retained addresses left, a new Service gets an address of the next pool (docs/backup.md).",
     },
     {
       isApplicable: !usedFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),

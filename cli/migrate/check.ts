@@ -68,13 +68,13 @@ function* ofInstallation(
     yield createMigrationFinding(
       "unknown",
       "Helm values and objects",
-      "The release is not stored in this namespace. Render the new chart, and check that no pool is pruned.",
+      "No deployed Helm release was found in this namespace. Render the new chart, and check that applying it deletes no IPAddressPool.",
     )
   if (by === "manifests" && namespace !== "metallb-system")
     yield createMigrationFinding(
       "first",
       `Namespace ${namespace}`,
-      "Troupe's manifests use metallb-system. Replace that name in them, or two load balancers would run.",
+      "Troupe's manifests use the namespace metallb-system. Change them to this namespace, or two load balancers would run.",
     )
   const facts = buildClusterFacts(createObjectSet(objects, namespace), namespace)
   const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
@@ -101,7 +101,7 @@ function* ofBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined)
   else if (kept === "frr")
     yield createMigrationFinding("same", "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.")
   else if (bgp === "native")
-    yield createMigrationFinding("same", "BGP backend", "It stays built in. Each session restarts once.")
+    yield createMigrationFinding("same", "BGP backend", "BGP stays built into the speaker. Each session restarts once.")
   else
     yield createMigrationFinding(
       "different",
@@ -133,7 +133,7 @@ function* ofFrr(
       yield createMigrationFinding(
         "lost",
         `ConfigMap ${namespace}/${name}`,
-        "Only the FRR sidecar reads it. Set speaker.frr.enabled=true to keep that. BGPPeer annotations can replace most of it (docs/annotations.md).",
+        "Only the FRR sidecar reads this ConfigMap. Set speaker.frr.enabled=true to keep the sidecar. BGPPeer annotations can replace most FRR settings (docs/annotations.md).",
       )
   }
   const own = objects.filter(
@@ -145,7 +145,7 @@ function* ofFrr(
     yield createMigrationFinding(
       "lost",
       formatObjectId(getObjectId(object, "")),
-      "It has no effect without frr-k8s. BGPPeer annotations can replace most of it (docs/annotations.md).",
+      "This object has no effect without frr-k8s. BGPPeer annotations can replace most FRR settings (docs/annotations.md).",
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
   if (!isOfChart || own.length === 0) return

@@ -120,7 +120,7 @@ export function* checkSettings(
     yield createMigrationFinding(
       "different",
       "Gossip (memberlist)",
-      "It is turned on. The nodes must reach each other on port 7946.",
+      "The upgrade turns gossip on. The nodes must reach each other on port 7946.",
     )
   if (unchanged > 0) yield createMigrationFinding("same", subject, `${unchanged} of ${before.size} keep their value.`)
 }
@@ -152,7 +152,7 @@ export function* checkPodSpec(
       yield createMigrationFinding(
         "first",
         `${component} ${field}`,
-        `Your setting is removed. Add it to Troupe's ${release ? "values" : "manifests"}.`,
+        `The upgrade removes your setting. Add it to Troupe's ${release ? "values" : "manifests"}.`,
       )
 }
 
@@ -189,6 +189,6 @@ export function* checkResourceLimits(
     yield createMigrationFinding(
       "unknown",
       `${component} CPU limit`,
-      `Whether ${asString(cpu)} is enough depends on the node. Throttling delays start-up and failover.`,
+      `Whether a limit of ${asString(cpu)} is enough depends on the node's CPU. Throttling delays start-up and failover.`,
     )
 }

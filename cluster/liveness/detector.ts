@@ -399,13 +399,14 @@ export class FailureDetector {
   ): string | undefined {
     const { host, members } = this.#context
     const { cause, confirmation, linkTestMs } = suspicion
-    if (confirmation !== undefined) return `${confirmation.by} cannot reach it either`
+    if (confirmation !== undefined) return `${confirmation.by} cannot reach that node either`
     const member = members.get(peer.name)
-    if (member?.state !== "alive") return "it is not a live gossip member"
+    if (member?.state !== "alive") return "that node is not a live gossip member"
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= pauseToleranceMs)) return undefined
     // A node that cannot receive must not attract traffic.
-    if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs) return "other hosts answer on this segment"
+    if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
+      return "the local link works, because other hosts answer on it"
     if (linkTestMs === undefined || host.nowMs() - linkTestMs >= Math.max(pauseToleranceMs, timeoutMs, silentMs / 8)) {
       suspicion.hasLinkTestFailed = linkTestMs !== undefined
       suspicion.linkTestMs = host.nowMs()

@@ -192,7 +192,11 @@ function startOver(context: StepContext): void {
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
   // Members reap dead nodes after each full probe round.
   const awayMs = gossipToTheDeadMs + (draft.nodes.size + 5) * probeIntervalMs
-  rejectMessage(context, "incarnations-used-up", `this node leaves the ring for ${Math.round(awayMs / 1000)} s`)
+  rejectMessage(
+    context,
+    "incarnations-used-up",
+    `this node leaves the gossip cluster for ${Math.round(awayMs / 1000)} s`,
+  )
   draft.leaving = "away"
   onDead(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: draft.incarnation })
   setTimer(context, "return", awayMs)

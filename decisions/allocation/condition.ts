@@ -188,7 +188,7 @@ function describeSkippedPools(
     poolsByReason.set(text, [...(poolsByReason.get(text) ?? []), name])
   }
   const lines = [...poolsByReason].map(([text, names]) => `${names.join(", ")}: ${text}`)
-  return `no pool can serve it. ${lines.join("; ")}`
+  return `no pool can serve this Service. ${lines.join("; ")}`
 }
 
 /** Escapes and truncates a message. It can contain a tenant's text, and `kubectl describe` prints it verbatim. */

@@ -131,7 +131,7 @@ export function describeAllocationRefusal(refusal: AllocationRefusal): string {
       return `port ${refusal.port} is already in use on ${quoteGoString(refusal.address)}`
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
-        return `the remaining addresses of pool ${refusal.pool} are retained or in use elsewhere`
+        return `the remaining addresses of pool ${refusal.pool} are retained for other Services or in use elsewhere`
       return describeExhausted(refusal.pool, refusal.wanted, refusal.free)
     case "address-excluded":
       return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`

@@ -199,7 +199,7 @@ export function describeExclusion(reason: ExclusionReason): string {
     case "no-local-endpoint":
       return "externalTrafficPolicy is Local and the node has no ready endpoint"
     case "address-of-other-node":
-      return "the address belongs to another node"
+      return "the address is the IP address of another node"
     case "link-down":
       return "its link to the network of the address is down"
     case "drain-unsupported":

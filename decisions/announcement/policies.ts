@@ -159,11 +159,11 @@ export function describePolicy(reason: PolicyReason): string {
     case "policies-unknown":
       return `election policy ${reason.policies.join(", ")} is not evaluated here, because it depends on gossip; \`troupe status layer2\` shows the elected node`
     case "policy-not-shared":
-      return `election policy ${reason.policy} is ignored, because ${reason.advertisements.join(", ")} also selects the Service and does not set it`
+      return `election policy ${reason.policy} is ignored, because ${reason.advertisements.join(", ")} also selects the Service and does not set this policy`
     case "kept":
       return `election policy sticky: ${reason.node} has claimed ${reason.ip} in epoch ${reason.epoch}`
     case "spread":
-      return `election policy spread: ${reason.node} has ${reason.has} of ${reason.of} addresses with this policy`
+      return `election policy spread: ${reason.node} is assigned ${reason.has} of the ${reason.of} addresses that use this policy`
   }
 }
 

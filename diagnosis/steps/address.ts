@@ -84,7 +84,7 @@ function notWritten({ installNamespace, controller }: DiagnosisInput, wanted: re
     cause: "controller-does-not-write",
     certainty: "probable",
     effect,
-    reasons: "the controller has not assigned one yet",
+    reasons: "the controller has not assigned an address yet",
     measured,
     evidence: [
       "Assignment normally takes less than a second. The controller may hang, lack permissions or not be the leader.",
@@ -141,12 +141,12 @@ function explainReason(
       return {
         cause: "no-cluster-ip",
         reasons: "it is a headless Service, without a cluster IP",
-        fix: [{ text: "Recreate it without clusterIP: None" }],
+        fix: [{ text: "Recreate the Service without clusterIP: None" }],
       }
     case "dual-stack-needs-two-cluster-ips":
       return {
         cause: "cluster-is-single-stack",
-        reasons: "it requires two IP families, and the cluster gave it one",
+        reasons: "the Service requires dual stack, but has only one cluster IP",
         fix: [
           {
             run: `kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"ipFamilyPolicy":"PreferDualStack"}}'`,
@@ -231,7 +231,10 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
           cause: "shared-address-other-pods",
           reasons: `it cannot share an address with ${formatList(refusal.others)}, whose traffic policy or selector differs`,
           fix: [
-            { text: "Give both the same externalTrafficPolicy: Cluster, or Local with the same selector", run: edit },
+            {
+              text: "Set externalTrafficPolicy to Cluster on both Services, or to Local with the same selector",
+              run: edit,
+            },
           ],
         }
       return {
@@ -266,7 +269,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
       return {
         cause: "request-invalid",
         reasons: `the requested address is not in the requested pool ${quoteText(refusal.pool)}`,
-        fix: [{ text: "Remove one of the two", run: edit }],
+        fix: [{ text: "Remove either the address request or the pool request", run: edit }],
       }
     case "none-available":
     case "probe-pending":
@@ -335,7 +338,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
     reasons: "all pools are reserved for other namespaces or Services",
     fix: [
       {
-        text: "Add a pool for it, or extend serviceAllocation",
+        text: "Add a pool for this Service, or extend serviceAllocation",
         run: `kubectl -n ${installNamespace} edit ipaddresspools`,
       },
     ],

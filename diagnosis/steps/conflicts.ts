@@ -48,7 +48,7 @@ function otherHost(input: DiagnosisInput, address: string, mac: string): Conflic
       { text: "The host is a router with proxy ARP, or another load balancer" },
     ],
     fix: [{ text: "Remove the address from that host or from the pool" }],
-    commands: [{ text: "The MAC table of the switch shows the port of the host" }],
+    commands: [{ text: "Look up the MAC address on the switch to find the port of that host" }],
   }
 }
 
@@ -74,7 +74,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
   if (input.gossipCuts.some((pair) => pair.includes(other) && pair.includes(leader)))
     return {
       cause: "two-nodes-announce",
-      reasons: `${other} and ${leader} both answer for the address, and gossip between them is cut`,
+      reasons: `${other} and ${leader} both answer for the address, and cannot reach each other by gossip`,
       candidates: [
         { text: "A firewall blocks TCP or UDP port 7946 between the nodes" },
         {
@@ -92,7 +92,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
       reasons: `${other} also answers for the address, probably because proxy_arp is on`,
       fix: [
         {
-          text: `Turn it off on ${other}, in conf.all too`,
+          text: `Turn off proxy_arp on ${other}, for the interface and in net.ipv4.conf.all`,
           run: `sysctl -w ${formatSysctlName(proxy.name, "proxy_arp")}=0`,
         },
       ],
@@ -104,7 +104,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
     candidates: [
       { text: "The speakers disagree about the election", run: "troupe status layer2" },
       {
-        text: `The kernel of ${other} answers, as with IPVS without strictARP. On that node`,
+        text: `The kernel of ${other} answers, for example because kube-proxy uses IPVS without strictARP. Check on that node`,
         run: `ip route get ${address}`,
       },
       {

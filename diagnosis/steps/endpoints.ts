@@ -70,7 +70,7 @@ function endpointFailure(
     run: "troupe status; kubectl get nodes",
   }
   const podNetwork = {
-    text: "The CNI or a firewall drops traffic between the nodes. Tunnels need UDP 4789 or 8472 (VXLAN), protocol 4 (IP-in-IP) or UDP 51820 (WireGuard). On both nodes",
+    text: "The CNI or a firewall drops traffic between the nodes. Tunnels need UDP 4789 or 8472 (VXLAN), protocol 4 (IP-in-IP) or UDP 51820 (WireGuard). Capture on both nodes",
     run: `tcpdump -ni any host ${bad[0]?.address ?? ""}`,
   }
   const lost = nodes.filter((node) => input.lostMembers.get(from)?.includes(node))
@@ -92,7 +92,7 @@ function endpointFailure(
       ...common,
       cause: "endpoints-unreachable-from-node",
       certainty: "probable",
-      reasons: `${from} cannot reach the endpoints on ${formatList(nodes)}, which accept local connections`,
+      reasons: `${from} cannot reach the endpoints on ${formatList(nodes)}, although they accept connections from their own node`,
       candidates: [podNetwork, policy, nodeDown],
     }
   if (bad.every(({ outcome }) => outcome === "refused"))

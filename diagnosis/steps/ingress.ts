@@ -72,7 +72,7 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
       return [
         untestableCheck(
           subject,
-          "ingress on each node (no second node on its segment)",
+          "traffic to each node (no second node on its segment)",
           `no other node can probe ${node} directly`,
         ),
       ]
@@ -124,7 +124,8 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return failedCheck(subject, portFailure(input, path, bad))
-  if (protocol === "UDP") return untestableCheck(subject, name, `${name} returned no error, so it is open or filtered`)
+  if (protocol === "UDP")
+    return untestableCheck(subject, name, `${name} returned no ICMP error, so it is open or filtered`)
   if (probes.length > 0) return passedCheck(subject, `${name} accepts connections ${place}`)
   return untestableCheck(subject, `connections ${place}`, `${path.name} routed each probe back to its sender`)
 }
@@ -153,7 +154,7 @@ function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Diagnosis
       reasons: `${name} has no ${address.includes(":") ? "IPv6" : "IPv4"} endpoints`,
       fix: [
         {
-          text: "Compare the name, protocol and targetPort of the port with the ports and addresses of the Pods",
+          text: "Compare the name, protocol and targetPort of the Service port with the ports and addresses of the Pods",
           run: slices,
         },
       ],

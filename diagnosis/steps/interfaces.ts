@@ -27,7 +27,7 @@ function broadcastAddress(input: DiagnosisInput, node: string, address: string):
     return undefined
   return {
     cause: "address-is-broadcast",
-    reasons: `it is the broadcast address of ${subnet.text}`,
+    reasons: `the address is the broadcast address of ${subnet.text}`,
     fix: [
       {
         text: "Remove the address from the pool",
@@ -55,14 +55,14 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
       reasons: `${name} on ${node} is down or has no carrier`,
       fix: [
         { text: "Check the cable and the switch port" },
-        { text: "Until then, move the addresses", run: `troupe drain ${node}` },
+        { text: "Until the link is back, move the addresses to other nodes", run: `troupe drain ${node}` },
       ],
       commands,
     }
   if (restriction === "has-master")
     return {
       cause: "interface-is-port",
-      reasons: `${name} on ${node} is a port of ${master}, and speakers do not answer on ports`,
+      reasons: `${name} on ${node} is a port of ${master}, and speakers do not answer on member ports`,
       fix: [
         {
           text: `Name ${master} instead of ${name} in spec.interfaces`,

@@ -50,7 +50,7 @@ function checkLayer2(
   if (resolutions.length === 0) {
     const check =
       input.silentSpeakers.size > 0
-        ? unknownCheck(subject, `no other speaker on the segment responded to test ${protocol}`)
+        ? unknownCheck(subject, `${protocol} was not tested because no other speaker on the segment responded`)
         : untestableCheck(
             subject,
             `${protocol} (no second node on the segment)`,
@@ -117,7 +117,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): rea
     return [
       unknownCheck(
         { address },
-        `${reply.node ?? reply.mac} answers ${protocol} for ${address}, which is announced by BGP only. It may be a proxy or an address conflict`,
+        `${reply.node ?? reply.mac} answers ${protocol} for ${address}, which is announced by BGP only. The cause may be proxy ${protocol} or an address conflict`,
       ),
     ]
   const pool = input.pool?.name ?? ""

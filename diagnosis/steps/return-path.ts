@@ -127,10 +127,7 @@ function checkRoutedClients(
   const finding = reversePathFilter(node, link, route, route.prefix)
   if (observation.reversePathDropsNow === 0)
     return [
-      unknownCheck(
-        { node },
-        `${finding.reasons} from ${route.prefix}. Name a client with --from to see whether it is affected`,
-      ),
+      unknownCheck({ node }, `${finding.reasons} from ${route.prefix}. Name a client with --from to test that client`),
     ]
   const effect = `probably does not answer some clients at ${formatList(listServiceAddresses(input))}`
   return [failedCheck({ node }, { ...finding, effect, certainty: "probable" })]

@@ -71,7 +71,7 @@ const adviceFor = (run: string): Record<SessionErrorCause, Pick<SessionFinding, 
     candidates: [
       { text: "The router has no neighbor with the node's source address", run: "kubectl get nodes -o wide" },
       {
-        text: "Another BGP daemon on the node, such as Calico, already has a session with the router. On the node",
+        text: "Another BGP daemon on the node, such as Calico, already has a session with the router. Check on the node",
         run: "ss -tnp dport = :179",
       },
       { text: "The router delays new sessions after an error. Check its log" },
@@ -81,7 +81,7 @@ const adviceFor = (run: string): Record<SessionErrorCause, Pick<SessionFinding, 
   "bgp-hold-timer": {
     candidates: [
       { text: "Packets are lost, or the MTUs differ" },
-      { text: "The router is overloaded. Then increase holdTime", run },
+      { text: "The router is overloaded. If so, increase holdTime", run },
     ],
   },
   "bgp-port-closed": {
@@ -111,11 +111,11 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
     ...candidates: readonly Advice[]
   ): SessionFinding => ({ cause, certainty: "probable", reasons, evidence: [evidence], candidates })
   const firewall = {
-    text: `A firewall blocks TCP port ${port}. Then nothing arrives on the router`,
+    text: `A firewall blocks TCP port ${port}. To confirm, check on the router that no packets arrive`,
     run: `tcpdump -ni any tcp port ${port}`,
   }
   const password = {
-    text: "The passwords differ, perhaps by a trailing line break, or only one side has one. A Linux router counts such packets",
+    text: "The passwords differ, perhaps by a trailing line break, or only one side has one. On a Linux router, check the counters of rejected segments",
     run: "nstat -az | grep -E 'MD5|TCPAO'",
   }
   const wrongAddress = { text: "peerAddress is wrong", run: edit }

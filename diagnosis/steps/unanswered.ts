@@ -38,9 +38,9 @@ export function explainUnansweredRequests(
       measured: `${measured} to ${kind} requests`,
       candidates: [
         {
-          text: "The network card drops them, if they appear only in promiscuous mode. Then set --layer2-promiscuous on the speakers",
+          text: "The network card drops the requests. If they arrive only in promiscuous mode, set --layer2-promiscuous on the speakers",
         },
-        { text: "The switch or access point drops them" },
+        { text: "The switch or access point drops the requests" },
       ],
       fix: [],
       commands: [capture(leader, address)],
@@ -59,9 +59,9 @@ export function explainUnansweredRequests(
       measured,
       candidates: [
         {
-          text: `A cable or switch port is down, or the VLAN is missing on a trunk. Then ${leader} receives no frames from the segment`,
+          text: `A cable or switch port is down, or the VLAN is missing on a trunk. In that case, ${leader} receives no frames from the segment`,
         },
-        { text: `A switch or firewall filters ${protocol}. Then other frames still arrive` },
+        { text: `A switch or firewall filters ${protocol}. In that case, other frames still arrive` },
       ],
       fix: [],
       commands: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],

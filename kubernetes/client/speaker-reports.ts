@@ -52,7 +52,7 @@ export function createSpeakerReportWriter<Report extends { readonly nodeName: st
     if (response.ok) return { kind: "done", hasWritten: true }
     const { error } = response
     if (isNotFound(error))
-      return { kind: "failed", reason: `the cluster has no ${kind}: apply deploy/crds`, isPermanent: true }
+      return { kind: "failed", reason: `the cluster has no CRD for ${kind}; apply deploy/crds`, isPermanent: true }
     return toReconcileResult(error)
   }
 

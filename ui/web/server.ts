@@ -146,6 +146,6 @@ function experimentIn(body: string): InjectableFault {
     typeof node !== "string" ||
     typeof broken !== "boolean"
   )
-    throw new UserError("Expected a node, and one of speaker, link or gossip.")
+    throw new UserError("Expected a node name and a fault target (speaker, link or gossip).")
   return { target, node, broken }
 }

@@ -42,7 +42,10 @@ export async function probeNextHop(context: ProbeContext): Promise<ProbeResult<r
       links.filter((link) => findSourceAddress(link, peer) !== undefined).map((link) => ({ link, peer })),
     )
   if (path === undefined)
-    return toProbeFailure("not-applicable", "the node's address is not on the segment of a BGP session")
+    return toProbeFailure(
+      "not-applicable",
+      "the next hop to probe is not on a segment where this node has a BGP session",
+    )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac
   const ips = addresses.flatMap((text) => parseIp(text) ?? [])

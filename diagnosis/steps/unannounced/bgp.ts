@@ -25,7 +25,7 @@ export function explainNoBgp(
       cause: "advertisements-conflict",
       reasons: "two BGPAdvertisements contradict each other",
       measured: describeBgpReason(conflict),
-      fix: [{ text: "Give both the same value", run: edit }],
+      fix: [{ text: "Set the same value in both BGPAdvertisements", run: edit }],
     }
   const ineligible = new Map(
     [...announced.verdicts].flatMap(([node, verdict]) =>
@@ -46,7 +46,7 @@ export function explainNoBgp(
       cause: "advertisement-for-other-services",
       reasons: `BGPAdvertisement ${formatList(advertisements)} does not select the Service`,
       measured: describeBgpReason(others),
-      fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
+      fix: [{ text: "Make serviceSelectors match the labels of the Service", run: edit }],
     }
   return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }

@@ -49,7 +49,7 @@ export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding
     : {
         cause: "no-speaker",
         certainty: "probable",
-        reasons: "no speaker announces it yet",
+        reasons: "no speaker announces the address yet",
         measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeServiceReason))).join("; "),
         fix: [{ run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }

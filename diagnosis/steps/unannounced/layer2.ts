@@ -36,7 +36,7 @@ export function explainNoLayer2(
       reasons: "it shares its address, and its L2Advertisement has serviceSelectors",
       measured: describeLayer2Reason(shared),
       evidence: [
-        "One node must announce all Services that share an address. With serviceSelectors it could be several nodes.",
+        "One node must announce all Services that share an address. With serviceSelectors, each Service could elect a different node.",
       ],
       fix: [
         { text: "Remove serviceSelectors", run: edit },
@@ -61,7 +61,7 @@ export function explainNoLayer2(
       cause: "advertisement-for-other-services",
       reasons: `L2Advertisement ${formatList(advertisements)} does not select the Service`,
       measured: describeLayer2Reason(others),
-      fix: [{ text: "Match the labels of the Service and serviceSelectors", run: edit }],
+      fix: [{ text: "Make serviceSelectors match the labels of the Service", run: edit }],
     }
   const dropped = new Map(
     reasons.flatMap((reason) => (reason.rule === "candidate-excluded" ? [[reason.node, reason.reason] as const] : [])),

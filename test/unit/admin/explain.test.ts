@@ -146,7 +146,7 @@ test("BGP shows local endpoints, peers, and a node without a speaker", (t) => {
       ["n1", "none of the advertisement's BGPPeers selects this node"],
       ["n2", "externalTrafficPolicy is Local and this node has no ready endpoint"],
       ["n3", "externalTrafficPolicy is Local and this node has no ready endpoint"],
-      ["n4", "no speaker Pod runs there"],
+      ["n4", "no speaker Pod runs on this node"],
     ],
   )
 })
@@ -158,7 +158,7 @@ test("reasons that apply to both protocols are shown", (t) => {
   const other = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web", { spec: { loadBalancerClass: "x/y" } }))
   t.deepEqual(other.allocation.reasons, ["its load-balancer class is x/y, but the controller's is none"])
   const broken = explain(...machines, pool("a", ["nonsense"]), web)
-  t.regex(broken.notes.join("\n"), /the pools are invalid.*nonsense/)
+  t.regex(broken.notes.join("\n"), /the last valid pools stay active because .* is invalid.*nonsense/)
   t.regex(broken.notes.join("\n"), /the last valid one stays active.*without IPAddressPool a/)
 })
 
@@ -212,7 +212,7 @@ test("a route without an established session is not announced", (t) => {
 
 test("a pending status change is shown", (t) => {
   const late = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web"))
-  t.deepEqual(late.allocation.due, ["it should have 10.0.0.0, but the controller has not updated it yet"])
+  t.deepEqual(late.allocation.due, ["the Service should have 10.0.0.0, but the controller has not updated it yet"])
 })
 
 test("explaining one Service does not affect the explanation of another", (t) => {

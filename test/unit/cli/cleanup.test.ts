@@ -82,10 +82,10 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   ]
   const listed = await cleanup()
   t.is(listed.code, 2, listed.error)
-  t.is(listed.out, `${all.join("\n")}\n\nNothing was changed. With --yes all of this is removed.\n`)
+  t.is(listed.out, `${all.join("\n")}\n\nNothing was changed. Use --yes to remove everything listed above.\n`)
   const removed = await cleanup("--yes")
   t.deepEqual(removed, { code: 0, out: all.map((one) => `removed: ${one}\n`).join(""), error: "" })
-  t.deepEqual(await cleanup(), { code: 0, out: "nothing of Troupe is left in this cluster\n", error: "" })
+  t.deepEqual(await cleanup(), { code: 0, out: "Troupe has left nothing behind in this cluster.\n", error: "" })
 
   const status = getObjectAt(server.objects.get("v1", "Service", "web", "default"), "status")
   t.like(getObjectAt(status, "loadBalancer"), { ingress: [{ ip: "192.0.2.1" }] })

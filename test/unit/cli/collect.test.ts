@@ -139,7 +139,7 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   await new Promise((resolve) => again.on("close", resolve))
   t.regex(
     explained,
-    /^default\/a does not answer at .*\n\(what to do: .*\n\nService default\/a has 10\.0\.0\.[01] from pool p\n/,
+    /^default\/a does not answer at .*\nFor the fix, run: .*\n\nService default\/a has 10\.0\.0\.[01] from pool p\n/,
   )
 
   // Without port forwarding, the controller is queried through the proxy. By default only the owner can read the archive.
@@ -297,7 +297,7 @@ test.serial("size limits keep the newest logs and report omissions", async (t) =
   t.false(files.has("pods/speaker-2/speaker.log"))
   t.regex(
     files.get("errors.txt") ?? "",
-    /^pods\/speaker-2\/speaker\.log: left out, the archive has reached --max-size$/m,
+    /^pods\/speaker-2\/speaker\.log was omitted because the archive has reached --max-size$/m,
   )
 })
 

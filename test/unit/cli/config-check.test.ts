@@ -194,9 +194,9 @@ test("valid but suspicious settings give warnings", (t) => {
         resource("BGPAdvertisement", "y", "ipAddressPools: [c]\npeers: [nobody]"),
     ),
     [
-      "warning 2 IPAddressPool metallb-system/a: its addresses are assigned, but not reachable: no advertisement selects this pool",
+      "warning 2 IPAddressPool metallb-system/a: no advertisement selects this pool, so its addresses are assigned but not reachable",
       "warning 15 L2Advertisement metallb-system/x spec.ipAddressPools[0]: there is no IPAddressPool b",
-      "warning 17 BGPAdvertisement metallb-system/y: it has no effect: there is no BGPPeer",
+      "warning 17 BGPAdvertisement metallb-system/y: this advertisement has no effect because there is no BGPPeer",
       "warning 22 BGPAdvertisement metallb-system/y spec.ipAddressPools[0]: there is no IPAddressPool c",
       "warning 23 BGPAdvertisement metallb-system/y spec.peers[0]: there is no BGPPeer nobody",
     ],
@@ -255,7 +255,7 @@ test("invalid annotations are errors, and unknown ones are warnings", (t) => {
   t.deepEqual(check(around + annotated('troupe.dev/med: "10", example.com/med: "x"')), [])
   t.deepEqual(check(around + annotated('troupe.dev/med: "ten", troupe.dev/MED: "10"')), [
     '22 BGPAdvertisement metallb-system/a metadata.annotations: invalid troupe.dev/med "ten": must be 0 to 4294967295',
-    "warning 22 BGPAdvertisement metallb-system/a metadata.annotations: a BGPAdvertisement has no annotation troupe.dev/MED. Available: troupe.dev/med, troupe.dev/as-path-prepend",
+    "warning 22 BGPAdvertisement metallb-system/a metadata.annotations: the annotation troupe.dev/MED is unknown for kind BGPAdvertisement. Available: troupe.dev/med, troupe.dev/as-path-prepend",
   ])
 })
 

@@ -288,7 +288,7 @@ const faults: Readonly<Record<string, readonly [DiagnosisCause, NetworkEvidence,
   "the Pod network is broken between nodes": [
     "endpoints-unreachable-from-node",
     segment({ pods: nodes.map((node) => (node === leader ? accepted : silent)), localPods: [] }),
-    `is unreliable at ${address}: ${leader} cannot reach the endpoints on ${[one, two].sort().join(" and ")}, which accept local connections`,
+    `is unreliable at ${address}: ${leader} cannot reach the endpoints on ${[one, two].sort().join(" and ")}, although they accept connections from their own node`,
   ],
 }
 
@@ -547,7 +547,10 @@ test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a
   t.is(verdictOf(layer2, network).certainty, "probable")
   t.notRegex(JSON.stringify(verdictOf(layer2, network)), /7946/)
   t.regex(JSON.stringify(diagnose({ ...cut, network }).candidates), /7946/)
-  t.regex(diagnose({ ...cut, network: segment() }).warnings.join(), /^gossip is cut/)
+  t.regex(
+    diagnose({ ...cut, network: segment() }).warnings.join(),
+    /^running speakers cannot reach each other by gossip/,
+  )
 })
 
 test("a node that is cut off is not taken for a broken Pod network", (t) => {

@@ -172,7 +172,7 @@ const faults: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonObj
   "two families in a cluster with one": [
     "cluster-is-single-stack",
     [...healthy, service("web", { spec: { ipFamilyPolicy: "RequireDualStack" } })],
-    "has no address: it requires two IP families, and the cluster gave it one",
+    "has no address: the Service requires dual stack, but has only one cluster IP",
   ],
   "no endpoints": [
     "no-endpoint",

@@ -36,7 +36,7 @@ export function ServiceDetailsPanel({ service, serviceModel, view, explanation }
     <aside class="details" aria-label=${`Service ${service}`}>
       <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
-      ${serviceModel === undefined && html`<p class="muted">There is no Service of this name and of type LoadBalancer.</p>`}
+      ${serviceModel === undefined && html`<p class="muted">There is no LoadBalancer Service with this name.</p>`}
       ${serviceModel && html`<${Facts} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}
       ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
       ${serviceModel && html`<${DiagnosisPanel} service=${service} />`}
@@ -136,7 +136,7 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
         <input
           type="search"
           placeholder="A client's IP address"
-          aria-label="A client's IP address: can the nodes answer it?"
+          aria-label="IP address of a client, to test the return path to it"
           value=${from}
           onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setFrom(currentTarget.value)}
         />

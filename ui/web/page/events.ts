@@ -39,7 +39,7 @@ export function EventItem({
 export const RecentEvents = ({ changes }: { readonly changes: readonly TimelineEvent[] }) => html`
   <section class="card events" aria-label="Events">
     <h3>Events</h3>
-    ${changes.length === 0 && html`<p class="muted">None since this page was opened. The <a href="#/timeline">timeline</a> has earlier ones.</p>`}
+    ${changes.length === 0 && html`<p class="muted">No events since this page was opened. The <a href="#/timeline">timeline</a> has earlier ones.</p>`}
     <ol aria-live="polite">
       ${changes.slice(0, maxShown).map((event) => html`<${EventItem} event=${event} view="map" />`)}
     </ol>

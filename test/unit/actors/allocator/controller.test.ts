@@ -296,7 +296,7 @@ test("the condition is written with the status, and lists once why each pool was
   t.deepEqual(condition("ns/late"), {
     status: "False",
     reason: "NoAddressAvailable",
-    message: "no pool can serve it. p: no free IPv4 address; q: autoAssign is false",
+    message: "no pool can serve this Service. p: no free IPv4 address; q: autoAssign is false",
   })
   // A second reconcile writes nothing.
   const { reconciles } = await metrics()

@@ -68,7 +68,7 @@ const cases: Readonly<Record<string, Case>> = {
     },
     before: [service("ns/first"), service("ns/second")],
     reported:
-      "False NoAddressAvailable: no pool can serve it. full, full-too: no free IPv4 address; labelled: not for its labels; " +
+      "False NoAddressAvailable: no pool can serve this Service. full, full-too: no free IPv4 address; labelled: not for its labels; " +
       "manual: autoAssign is false; nobody: its serviceAllocation matches no namespace; others: not for namespace ns; " +
       "six: no IPv4 range",
   },
@@ -77,7 +77,7 @@ const cases: Readonly<Record<string, Case>> = {
     before: [service("ns/first", { ...dualStack, ipFamilyPolicy: "RequireDualStack" })],
     facts: { ...dualStack, ipFamilyPolicy: "RequireDualStack" },
     reported:
-      "False NoAddressAvailable: no pool can serve it. four: no IPv6 range; full: no free IPv4 address and " +
+      "False NoAddressAvailable: no pool can serve this Service. four: no IPv6 range; full: no free IPv4 address and " +
       "no free IPv6 address; six: no IPv4 range",
   },
   "the requested pool is full": {

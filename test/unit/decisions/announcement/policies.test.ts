@@ -117,7 +117,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "spread: its place",
     { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
-    "election policy spread: bravo has 3 of 1 addresses with this policy",
+    "election policy spread: bravo is assigned 3 of the 1 addresses that use this policy",
   ],
   [
     "both: a claim goes before the place",
@@ -187,7 +187,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "two advertisements, one without sticky: it does not count",
     { advertisements: [withPolicies("sticky"), l2({ name: "other" })], facts: on({ alpha: claims(1) }) },
     ["charlie", "bravo", "alpha"],
-    "election policy sticky is ignored, because other also selects the Service and does not set it",
+    "election policy sticky is ignored, because other also selects the Service and does not set this policy",
   ],
   [
     "two advertisements that both request it",
