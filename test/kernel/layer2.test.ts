@@ -190,6 +190,8 @@ for (const options of [
 
 test.serial("150 ± 50 ms of delay and 2 % loss move no address in 40 seconds", async (t) => {
   await useBonds("mode active-backup")
+  // A suspicion from before the rewiring can still remove a node from gossip. By now it has, so wait for the node's return.
+  await awaitSteadyState(web)
   const mac = await shell(web.leader, "cat /sys/class/net/eth0/address")
   const claims = `(arp and arp[14:4] = 0xc00002c8) or (icmp6 and ip6[40] = 136 and ip6[60:4] = 0x200)`
   for (const node of layout.nodes) {
