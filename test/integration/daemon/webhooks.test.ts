@@ -3,6 +3,7 @@ import fs from "node:fs"
 import { createServer } from "node:net"
 import os from "node:os"
 import path from "node:path"
+import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import ava from "ava"
@@ -38,7 +39,7 @@ function controller(server: string, ...args: readonly string[]) {
   const common = [`--kubeconfig=${config}`, `--namespace=${namespace}`, "--health-probe-port=0"]
   const child = spawn(process.execPath, [main, "controller", ...common, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
-    env: { ...process.env, METALLB_BGP_TYPE: "frr" },
+    env: { ...process.env, METALLB_BGP_TYPE: "frr", KUBERNETES_SERVICE_HOST: "127.0.0.1" },
   })
   children.add(child)
   let out = ""
@@ -134,6 +135,8 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   t.notRegex(metrics, /metallb_allocator/, "it assigns nothing")
   t.false(daemon.log().includes("PRIVATE"))
   daemon.child.kill("SIGTERM")
+  await setTimeout(500)
+  t.true((await review("IPAddressPool", pool(["192.0.2.0/24"]))).allowed, "a Pod still serves webhooks after SIGTERM")
   t.is(await daemon.ended, 0)
 })
 
