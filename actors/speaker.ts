@@ -121,7 +121,7 @@ interface SpeakerState {
    * before the first rotation.
    */
   readonly keyring?: Keyring
-  /** True if `troupe drain` drained this node. A restarted announcer is told so again. */
+  /** True if `troupe drain` drained this node. It is sent again to a restarted announcer. */
   readonly drained: boolean
 }
 

@@ -175,7 +175,7 @@ function commentOn(map: YAMLMap, at: number): string {
   const key = map.items[at]?.key
   // The parser attaches the first key's comment to the map.
   const lines = (at === 0 ? map.commentBefore : undefined) ?? (isScalar(key) ? key.commentBefore : undefined) ?? ""
-  // Only the last paragraph describes the key.
+  // Of the YAML comment above a key, only the last paragraph describes the key.
   const own = lines.split("\n\n").at(-1) ?? ""
   return own
     .split("\n")

@@ -107,7 +107,7 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
     const { decided, requested } = record
     if (decided?.announcement?.bgp !== undefined && decided.leader === undefined) pending.reports.add(key)
     if (change === undefined || pending.due.has(key)) continue
-    // A pending decision uses an older view, and its shortlist of nodes is not known yet.
+    // Queue a Service whose decision is still pending, too. That decision is based on the previous state of the cluster.
     if (
       decided === undefined ||
       requested !== undefined ||

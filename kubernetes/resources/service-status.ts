@@ -3,8 +3,7 @@ import { arrayField, objectField, stringField } from "../../config/resources/sch
 import { unusedField } from "./fields.ts"
 import type { PrinterColumn, ResourceKind } from "./kind.ts"
 
-/** ServiceL2Status and ServiceBGPStatus, which speakers write for the Services that they announce. */
-
+/** Returns the schema of a string field that cannot be changed. */
 const immutable = (description: string) =>
   stringField({ description, "x-kubernetes-validations": [celRule("self == oldSelf", "Value is immutable")] })
 

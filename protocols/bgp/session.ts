@@ -21,7 +21,7 @@ import type { SessionDownReason } from "./down-reason.ts"
  *    └───────────────────────────────────────────────────────────────┴──────────────────────┘
  *
  * `active` means that the session waits for the next attempt or for the peer. An inbound connection arrives as
- * `tcp-opened`. A second connection to the same peer is a second session, until `collision.ts` says which one stays.
+ * `tcp-opened`. A second connection to the same peer is a second session, until `collision.ts` decides which one stays.
  */
 
 export type State = "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"

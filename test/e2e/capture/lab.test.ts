@@ -36,8 +36,13 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
 
   const request = new RegExp(`Request who-has ${ip} `)
   const reply = new RegExp(`Reply ${ip} is-at `)
-  const both = (file: string) => request.test(read(file, "arp")) && reply.test(read(file, "arp"))
-  const file = await capture(ip, both, async () => {
+  const nodes = lab.layout.nodes.map(({ name }) => `${name} eth0`)
+  const isComplete = (file: string) =>
+    request.test(read(file, "arp")) &&
+    reply.test(read(file, "arp")) &&
+    read(file, "udp port 7946") !== "" &&
+    new Set(readByTshark(file).map(({ from }) => from)).size === nodes.length
+  const file = await capture(ip, isComplete, async () => {
     // Client traffic that only happens to use the gossip port.
     const curl = ["netns", "exec", lab.layout.client.namespace, "curl", "--max-time", "1"]
     spawnSync("ip", [...curl, `http://${ip}:7946/`])
@@ -45,9 +50,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     await waitForArpReply(lab, ip)
   })
   t.is(read(file, `tcp and host ${lab.layout.client.address}`), "")
-  t.not(read(file, "udp port 7946"), "", "gossip is captured")
   const packets = readByTshark(file)
-  const nodes = lab.layout.nodes.map(({ name }) => `${name} eth0`)
   t.deepEqual([...new Set(packets.map(({ from }) => from))].sort(), nodes, "an interface for each node")
   const exchange = packets.filter(({ arp, from }) => arp !== "" && from === `${leader} eth0`).map(({ arp }) => arp)
   t.true(exchange.includes(`1 ${ip}`) && exchange.includes(`2 ${ip}`), `request and reply: ${exchange.join(", ")}`)
