@@ -302,8 +302,10 @@ export const speakerScenarios: readonly Scenario[] = [
         pollUntil(`ARP replies for ${address} and none for ${other}`, timeoutMs, async () => {
           return (await isAnswered(address)) && !(await isAnswered(other))
         })
-      const [first, second] = ["192.0.2.100", "192.0.2.101"]
-      await apply(pool("p", ["192.0.2.100/31"]), layer2Advertisement("all"), service("old"), endpoints("old"))
+      // The controller remembers the addresses that answered its probes in an earlier scenario, so this one uses others.
+      const [first, second] = ["192.0.2.120", "192.0.2.121"]
+      await apply(pool("p", [`${first}/31`]), layer2Advertisement("all"), service("old"), endpoints("old"))
+      await gets("old", [first])
       await answersOnly(first, second)
       const restore = cluster.server.snapshot?.()
 
