@@ -53,7 +53,8 @@ const unowned = [
  * changed.
  */
 export function updateManagedFields(old: KubeObject, now: KubeObject, write: FieldManagerWrite): ManagedFieldsEntry[] {
-  const submitted = now.metadata.managedFields
+  // Like kube-apiserver, ignore the `managedFields` in a request for a subresource.
+  const submitted = write.subresource === "" ? now.metadata.managedFields : undefined
   if (submitted?.length === 1 && submitted[0] !== undefined && Object.keys(submitted[0]).length === 0) return []
   let managers = decode(submitted)
   if (managers.size === 0) managers = decode(old.metadata.managedFields)

@@ -147,6 +147,15 @@ const requestsOwnAddress: typeof arbitraryCase extends fc.Arbitrary<infer T> ? T
   changes: [serviceNamed({ ...plain, family: dual, port: 81, addresses: "10.0.0.1" })],
 }
 
+const pinned = { name: "c", serviceAllocation: { serviceSelectors: [{ matchLabels: { tier: "front" } }] } }
+
+/** A Service loses a label after the controller has rewritten its status. */
+const losesLabel: typeof requestsOwnAddress = {
+  pools: [poolNamed({ ...pinned, addresses: ["10.0.0.0/32"] })],
+  services: [serviceNamed({ ...plain, front: true })],
+  changes: [{ pool: poolNamed({ ...pinned, addresses: ["10.0.0.1/32"] }), clash: false }, serviceNamed(plain)],
+}
+
 type Pool = typeof pool extends fc.Arbitrary<infer T> ? T : never
 type Change = typeof service extends fc.Arbitrary<infer T> ? T | Pool : never
 
@@ -205,7 +214,7 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
         await cluster.close()
       }
     }),
-    { numRuns: 30, examples: [[requestsOwnAddress]] },
+    { numRuns: 30, examples: [[requestsOwnAddress], [losesLabel]] },
   )
   t.log(`${compared} changes, ${moved} Services moved, ${invalid} times pools clashed`)
   t.true(compared > 0 && moved > 0)

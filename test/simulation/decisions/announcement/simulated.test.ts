@@ -227,7 +227,7 @@ test("spread: addresses are balanced, and a node that leaves and returns moves o
     t.deepEqual(await answeredBy(it), before, `seed ${seed}`)
     t.true(
       (await reasons(it, "alpha")).some((reason) =>
-        /^election policy spread: (alpha|bravo|charlie) has 4 of 12/.test(reason),
+        /^election policy spread: (alpha|bravo|charlie) is assigned 4 of the 12/.test(reason),
       ),
     )
   })
