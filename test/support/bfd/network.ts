@@ -27,6 +27,8 @@ const preferred = spawnSync("chrt", ["-r", "1", "true"]).status === 0 ? ["chrt",
 
 const ip = (...args: readonly string[]): void => void execFileSync("ip", args, { stdio: ["ignore", "ignore", "pipe"] })
 
+const isReport = (line: unknown): line is BfdReport => (line as BfdReport).kind === "bfd-report"
+
 /** Three namespaces: the host under test, a directly connected client, and a host behind the client. */
 export class Network {
   readonly wire: Wire
@@ -72,17 +74,20 @@ export class Network {
   }
 
   report(): BfdReport | undefined {
-    return this.speaker.lines.findLast((line) => (line as BfdReport).kind === "bfd-report") as BfdReport | undefined
+    return this.speaker.lines.findLast(isReport)
   }
 
+  /** Waits for a matching report: the current one, or any later one. A state may last less than one polling interval. */
   async reached(
     id: BfdSessionId,
-    so: (session: BfdSessionReport) => boolean,
+    matches: (session: BfdSessionReport) => boolean,
     withinMs = 20_000,
   ): Promise<BfdSessionReport> {
+    const { lines } = this.speaker
+    const first = Math.max(0, lines.findLastIndex(isReport))
     const found = await until(() => {
-      const session = this.session(id)
-      return session !== undefined && so(session) ? session : undefined
+      const sessions = lines.slice(first).flatMap((line) => (isReport(line) ? line.sessions : []))
+      return sessions.findLast((session) => session.key === toBfdSessionKey(id) && matches(session))
     }, withinMs)
     if (found === undefined) throw new Error(`not within ${withinMs} ms: ${JSON.stringify(this.report())}`)
     return found
