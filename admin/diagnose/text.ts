@@ -1,7 +1,7 @@
 import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
 import { summarizeChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize, toSentence, deduplicate, selectSingularOrPlural } from "../../diagnosis/text.ts"
-import { wrapText } from "../status/table.ts"
+import { wrapText } from "../table.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 

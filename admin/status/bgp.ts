@@ -3,7 +3,7 @@ import type { BfdSessionReport } from "../../actors/bfd/messages.ts"
 import type { NegotiatedReport, MessageCounts, RoutesReport, SessionReport } from "../../actors/session/messages.ts"
 import type { Family } from "../../protocols/ip.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
-import { formatTable } from "./table.ts"
+import { formatTable } from "../table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
 export interface SessionView {

@@ -1,6 +1,6 @@
 import type { DrainedService, DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import { formatTable } from "./table.ts"
+import { formatTable } from "../table.ts"
 
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
 export function describeDrain({ node, ineligibleReason, services, routes, done }: DrainStatus): string {

@@ -3,7 +3,7 @@ import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../..
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { formatTable } from "./table.ts"
+import { formatTable } from "../table.ts"
 
 /** The layer 2 state of one Service, merged from all speakers. */
 interface Answering {

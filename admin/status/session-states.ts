@@ -1,6 +1,6 @@
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
-import { formatTable } from "./table.ts"
+import { formatTable } from "../table.ts"
 
 /** The status of a BGPSessionState. */
 interface SessionStateFields {

@@ -3,7 +3,7 @@ import { toSingleLine } from "../../common/plain-text.ts"
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { CheckSummary } from "../../diagnosis/summary.ts"
 import { pluralize, toSentence } from "../../diagnosis/text.ts"
-import { formatTable } from "./table.ts"
+import { formatTable } from "../table.ts"
 
 /** Formats the verdict of `troupe status`. `scope` names what was checked. */
 export function describeSummary({ state, failed, unknown }: CheckSummary, scope: string): string {

@@ -18,7 +18,7 @@ import type { MigrationFinding } from "../migrate/finding.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { wrapText } from "../../admin/status/table.ts"
+import { wrapText } from "../../admin/table.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface CheckOptions extends ClusterOptions {

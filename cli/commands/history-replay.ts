@@ -8,7 +8,7 @@ import { formatLocalTime } from "../history/time.ts"
 import { printError, print, describeSystemError } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { formatTable } from "../../admin/status/table.ts"
+import { formatTable } from "../../admin/table.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
 interface ReplayOptions extends DaemonOptions {

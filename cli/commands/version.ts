@@ -6,7 +6,7 @@ import { printError, print } from "../../common/output.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { formatTable } from "../../admin/status/table.ts"
+import { formatTable } from "../../admin/table.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 

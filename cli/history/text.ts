@@ -1,7 +1,7 @@
 import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import type { HistoricalState } from "../../actors/history/historical-state.ts"
 import { describeHistoryEntry, formatEntrySource } from "../../actors/history/describe.ts"
-import { formatTable } from "../../admin/status/table.ts"
+import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
 
 /** Formats history entries as a table of local time, daemon and description. */

@@ -1,7 +1,6 @@
 import { styleText } from "node:util"
-import { wrapText } from "../../admin/status/table.ts"
+import { wrapText, type ColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
 import type { ServiceModel, Severity, TimelineEvent, ViewModel } from "../model/view-model.ts"
-import { type Column, truncateLine, fitTable } from "./columns.ts"
 import { formatServiceAge, formatAnnouncers, getServiceStatus } from "./service-text.ts"
 import { matchesFilter, type ViewState } from "./view-state.ts"
 
@@ -117,11 +116,10 @@ function overview(
     problems.length > limit ? [...problems.slice(0, limit - 1), dim("  Press p for all problems.")] : problems
   const above = first.length === 0 ? [] : [...first, ""]
   const { routes = [] } = content
-  const [routeHeader = "", ...routeRows] = fitTable(
-    [{ title: "ROUTE" }, { title: "NEXT HOPS AT THE ROUTER", minWidth: 0 }],
-    routes,
-    columns,
-  )
+  const [routeHeader = "", ...routeRows] = formatTable([["ROUTE", "NEXT HOPS AT THE ROUTER"], ...routes], {
+    width: columns,
+    columns: [{}, { minWidth: 0 }],
+  }).split("\n")
   const below = routes.length === 0 ? [] : ["", dim(routeHeader), ...routeRows]
   const events = content.events.filter(({ text, details = [] }) =>
     [text, ...details].some((one) => matchesFilter(state, one)),
@@ -165,7 +163,10 @@ function serviceTable(
       from: 0,
     }
   const { visible, from, position } = scroll(all, state.from, Math.max(2, size.rows - 1))
-  const columns: readonly (Column & { readonly cell: (service: ServiceModel, ip: string) => string | undefined })[] = [
+  const columns: readonly (ColumnLayout & {
+    readonly title: string
+    readonly cell: (service: ServiceModel, ip: string) => string | undefined
+  })[] = [
     {
       title: "NAMESPACE",
       minWidth: 10,
@@ -189,11 +190,9 @@ function serviceTable(
     { title: "AGE", isOptional: true, cell: (service) => formatServiceAge(service, atMs) },
     { title: "POOL", isOptional: true, cell: ({ pool }) => pool },
   ]
-  const [head = "", ...lines] = fitTable(
-    columns,
-    visible.map(({ service, ip }) => columns.map(({ cell }) => cell(service, ip) || "-")),
-    size.columns,
-  )
+  const cells = visible.map(({ service, ip }) => columns.map(({ cell }) => cell(service, ip) || "-"))
+  const titles = columns.map(({ title }) => title)
+  const [head = "", ...lines] = formatTable([titles, ...cells], { width: size.columns, columns }).split("\n")
   const painted = visible.map(({ service, ip }, i) =>
     paint(service.problem !== undefined || client?.get(ip)?.ok === false ? "bad" : "plain", lines[i] ?? ""),
   )
