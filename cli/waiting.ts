@@ -21,6 +21,13 @@ export function parseTimeoutMs({ timeout }: Pick<WaitOptions, "timeout">): numbe
   return timeoutMs
 }
 
+/** Returns a signal that aborts on Ctrl-C, SIGTERM or SIGHUP. These no longer end the process. */
+export function createStopSignal(): AbortSignal {
+  const controller = new AbortController()
+  for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(name, () => controller.abort())
+  return controller.signal
+}
+
 /** Runs `check` once or, with --wait, until it succeeds or the time is up. Returns the last result. */
 export async function repeatUntilOk<T>(
   waiting: WaitOptions,

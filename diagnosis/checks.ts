@@ -3,12 +3,12 @@ import type { DiagnosisInput } from "./input.ts"
 import type { ObservationByProbe, ProbeResult, ProbeName } from "./observations.ts"
 
 /** Returns a node's answer to one probe, or the reason why there is none. */
-export function getProbeResult<Name extends ProbeName>(
+function getProbeResult<Name extends ProbeName>(
   { network }: DiagnosisInput,
   node: string,
   probeName: Name,
 ): ProbeResult<ObservationByProbe[Name]> {
-  const missing = (reasons: string) => ({ error: { reason: "failed", reasons } }) as const
+  const missing = (message: string) => ({ error: { reason: "failed", message } }) as const
   if (network.kind === "skipped") return missing(network.reasons)
   const observed = network.observations.find((one) => one.node === node && one.answers[probeName] !== undefined)
   return observed?.answers[probeName] ?? missing("no result was received")
@@ -66,6 +66,6 @@ export function notProbedCheck(
   subject: CheckSubject,
 ): ServiceCheck {
   const answer = getProbeResult(input, node, probeName)
-  const reason = "observation" in answer ? "the result is incomplete" : answer.error.reasons
+  const reason = "observation" in answer ? "the result is incomplete" : answer.error.message
   return unknownCheck(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
 }

@@ -75,6 +75,9 @@ export interface DiagnosisFinding
   readonly measured: string
 }
 
+/** The part of a finding that explains the cause. The check that uses it adds the effect and the observation. */
+export type CauseExplanation = Omit<DiagnosisFinding, "effect" | "measured">
+
 /** A stable identifier for scripts and alerts. `docs/diagnose.md` lists all of them. */
 export type DiagnosisCause = (typeof diagnosisCauses)[number]
 

@@ -87,5 +87,5 @@ export interface Disruption {
 /** The results of the probes, or the reason why none were run. */
 export type NetworkEvidence =
   | { readonly kind: "probed"; readonly observations: readonly Observations[] }
-  /** Nothing was probed, and `reasons` says why. */
+  /** Nothing was probed, and `reason` says why. */
   | { readonly kind: "skipped"; readonly reasons: string }

@@ -1,4 +1,4 @@
-import type { DiagnosisFinding } from "./diagnosis.ts"
+import type { CauseExplanation } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 
 /** Finds a missing resource in another namespace. Without a `name`, any resource of these kinds is a probable match. */
@@ -6,7 +6,7 @@ export function findMisplacedResource(
   { misplaced, installNamespace }: DiagnosisInput,
   kinds: readonly string[],
   name?: string,
-): Omit<DiagnosisFinding, "effect" | "measured"> | undefined {
+): CauseExplanation | undefined {
   const found = misplaced.find((one) => kinds.includes(one.kind) && one.name === (name ?? one.name))
   return (
     found && {

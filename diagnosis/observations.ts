@@ -43,7 +43,7 @@ export type ProbeResult<Observation> = { readonly observation: Observation } | {
 export interface ProbeError {
   readonly reason: ProbeErrorReason
   /** A description for users, without a final period. */
-  readonly reasons: string
+  readonly message: string
 }
 
 /**
@@ -81,10 +81,8 @@ export interface ObservationByProbe {
 export interface InterfacesObservation {
   /** The interfaces that can announce, that the request names, or that are in the subnet of a Service address. */
   readonly interfaces: readonly ObservedInterface[]
-  /** The neighbor entries on these interfaces. */
+  /** The neighbor entries on these interfaces. At most 1,000 are listed. */
   readonly neighbours: readonly ObservedNeighbor[]
-  /** The number of neighbor entries that were omitted because of the size limit. */
-  readonly omittedNeighbours: number
 }
 
 /** The state and settings of one network interface of a node. */
@@ -167,6 +165,7 @@ export interface RequestCounters {
   readonly probes: readonly ProbeCounters[]
 }
 
+/** The requests that the announcing node received from one probing node on one interface, and its replies. */
 export interface ProbeCounters {
   /** The MAC of the probing node. */
   readonly mac: string
@@ -272,8 +271,6 @@ export interface ObservedEndpoint extends ConnectionAttempt {
 /** The result of the probe `sessions`. */
 export interface SessionsObservation {
   readonly sessions: readonly ObservedSession[]
-  /** Segments that this node dropped on TCP connections since it started, by the kernel's name, as `TCPMD5Failure`. */
-  readonly dropped: Readonly<Record<string, number>>
 }
 
 /** The state of one BGP session of a speaker. */
@@ -292,17 +289,6 @@ export interface ObservedSession {
   readonly authentication: "none" | "md5" | "ao"
   readonly vrf?: string
   readonly lastError?: string
-  readonly lastNotification?: {
-    readonly direction: "sent" | "received"
-    /** The error code of the NOTIFICATION (RFC 4271 §4.5). */
-    readonly code: number
-    readonly subcode: number
-    readonly text: string
-    /** The time of the NOTIFICATION, in Unix milliseconds. */
-    readonly atMs: number
-  }
-  /** The route to the peer, if there is one. */
-  readonly path?: { readonly interface: string; readonly gateway?: string }
   /** The results of test connections to the peer. They are present only while the session is down. */
   readonly attempts?: BgpConnectionAttempts
 }

@@ -67,10 +67,7 @@ export function classifyNotification({
   )
     return { cause: "bgp-not-agreed", reasons: "because an OPEN message was rejected" }
   if (lastError.includes(notificationNames[holdTimer]?.name ?? "-"))
-    return {
-      cause: "bgp-hold-timer",
-      reasons: "because the hold timer expired",
-    }
+    return { cause: "bgp-hold-timer", reasons: "because the hold timer expired" }
   return undefined
 }
 

@@ -30,3 +30,9 @@ export const findAttachedInterfaces = (
         addresses.filter((text) => !/\.\d+\/32$|\/128$/.test(text)),
       ) !== undefined,
   )
+
+/** Returns the subnet in which the node reaches the address directly, or undefined if it has no such interface. */
+export function findAttachedSubnet(input: DiagnosisInput, node: string, address: string): Prefix | undefined {
+  const cidrs = findAttachedInterfaces(input, node, address).flatMap(({ addresses }) => addresses)
+  return findSubnet(address, cidrs)
+}

@@ -1,7 +1,7 @@
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { deriveLinkLocalAddress } from "../../protocols/ndp/link-local.ts"
-import type { ProbeLink, ProbeContext } from "./context.ts"
+import { type ProbeLink, type ProbeContext, maxNeighborsRead } from "./context.ts"
 import { findSourceAddress, resolveMac } from "./resolver.ts"
 import type { RouterPath } from "./router-path.ts"
 
@@ -11,7 +11,6 @@ export interface AddressPair {
   readonly destination: Ip
 }
 
-const maxNeighbours = 20_000
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
@@ -28,7 +27,7 @@ export async function findAlternateSource(
   if (second !== undefined) return { source: second, destination: peer }
   const own = findSourceAddress(link, anyLinkLocal)
   if (own === undefined || own === source || gateway !== undefined) return undefined
-  const neighbours = host.neighbours(maxNeighbours)
+  const neighbours = host.neighbours(maxNeighborsRead)
   const known = neighbours.ok
     ? neighbours.value.find(
         (one) => one.interfaceIndex === link.index && areBytesEqual(one.mac, mac) && isIpv6LinkLocal(one.address),

@@ -27,6 +27,10 @@ export interface ProbeLink extends NetworkInterface {
   readonly restriction?: ObservedInterface["restriction"]
 }
 
+/** The maximum number of neighbor entries that are read from the kernel. A node with many Pods has many irrelevant ones. */
+export const maxNeighborsRead = 20_000
+
+/** Adds to each interface whether the speaker can announce on it. `exclude` matches the names of ignored interfaces. */
 export function listProbeLinks(
   interfaces: readonly NetworkInterface[],
   exclude: NamePattern | undefined,
@@ -37,26 +41,32 @@ export function listProbeLinks(
   })
 }
 
-export const toProbeSuccess = <Observation>(value: Observation): ProbeResult<Observation> => ({ observation: value })
+/** Builds the result of a probe that completed. */
+export const toProbeSuccess = <Observation>(observation: Observation): ProbeResult<Observation> => ({ observation })
 
-export const toProbeFailure = (reason: ProbeErrorReason, reasons: string): { readonly error: ProbeError } => ({
-  error: { reason, reasons },
+/** Builds the result of a probe that could not run. `message` is shown to users. */
+export const toProbeFailure = (reason: ProbeErrorReason, message: string): { readonly error: ProbeError } => ({
+  error: { reason, message },
 })
 
 /** Returns the same error for all of these probes. */
-export const failAllProbes = (probeNames: readonly ProbeName[], reasons: string): Observations["answers"] =>
-  Object.fromEntries(probeNames.map((name) => [name, toProbeFailure("failed", reasons)]))
+export const failAllProbes = (probeNames: readonly ProbeName[], message: string): Observations["answers"] =>
+  Object.fromEntries(probeNames.map((name) => [name, toProbeFailure("failed", message)]))
 
+/** Converts the error of a system call to the result of a probe. */
 export const toProbeSystemError = ({ code, message }: NetworkError): { readonly error: ProbeError } =>
   toProbeFailure(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)
 
-/** Combines the parts of one probe. If a part could not be probed, the whole is incomplete and has that reason. */
-export function combineProbeResults<Part>(parts: readonly ProbeResult<Part>[]): ProbeResult<readonly Part[]> {
-  const found = parts.flatMap((part) => ("observation" in part ? [part.observation] : []))
+/** Waits for the parts of one probe, and concatenates their observations. If a part failed, returns its error. */
+export async function combineProbeResults<Item>(
+  running: readonly Promise<ProbeResult<readonly Item[]>>[],
+): Promise<ProbeResult<readonly Item[]>> {
+  const parts = await Promise.all(running)
   const failure = parts.find((part) => "error" in part)
-  return failure ?? toProbeSuccess(found)
+  return failure ?? toProbeSuccess(parts.flatMap((part) => ("observation" in part ? part.observation : [])))
 }
 
+/** Resolves after `ms` on the environment's clock, which is virtual in a simulation. */
 export const sleepInProbe = (environment: Environment, ms: number): Promise<void> =>
   new Promise((resolve) => void environment.timers.after(ms, resolve))
 

@@ -5,6 +5,7 @@ import { type ProbeResponse, decodeProbeResponse, type TcpFlow } from "../../pro
 import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
 import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess, roundMs } from "./context.ts"
+import type { Result } from "../../common/result.ts"
 
 /**
  * The first source port of TCP probes, above Linux's ephemeral range. The socket filter passes only this range of
@@ -17,6 +18,7 @@ let probesSent = 0
 /** The timeout for each of the two attempts of a handshake probe. */
 const timeoutMs = 500
 
+/** The addresses and port of one handshake probe. */
 export interface HandshakeTarget {
   /** The source address of the probe, which is an address of this node. */
   readonly source: Ip
@@ -57,6 +59,7 @@ export class HandshakeProber {
     this.#waiting = waiting
   }
 
+  /** Sends one SYN or datagram, and repeats it once if there is no response. */
   async begin({ source, destination, port, mac, isUdp = false }: HandshakeTarget): Promise<HandshakeResult> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
@@ -106,11 +109,12 @@ export class HandshakeProber {
   }
 }
 
+/** Opens a packet socket for handshake probes on one link. The caller must close the prober. */
 export function openHandshakeProber(
   link: ProbeLink,
   family: "ipv4" | "ipv6",
   environment: Environment,
-): { readonly ok: true; readonly value: HandshakeProber } | { readonly ok: false; readonly error: NetworkError } {
+): Result<HandshakeProber, NetworkError> {
   const waiting = new Set<Waiting>()
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },

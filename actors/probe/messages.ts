@@ -40,11 +40,13 @@ export interface ObserverReply {
   readonly answers: Observations["answers"]
 }
 
+/** Everything that the probes of one Service may send packets to. */
 export interface ProbeSubject {
   readonly addresses: readonly string[]
   /** The Service's TCP and UDP ports. */
   readonly ports: readonly ServicePort[]
   readonly endpoints: readonly EndpointTarget[]
+  /** The number of endpoint ports beyond the probe limit. */
   readonly omittedEndpoints: number
   /** The node that should answer ARP and NDP, if one is known. */
   readonly leader?: AnnouncingNode
@@ -54,6 +56,7 @@ export interface ProbeSubject {
   readonly sessions: readonly SessionReport[]
 }
 
+/** One TCP port of an endpoint. */
 export interface EndpointTarget {
   readonly address: string
   readonly port: number
@@ -61,6 +64,7 @@ export interface EndpointTarget {
   readonly ready: boolean
 }
 
+/** The node that answers ARP and NDP for the Service. */
 export interface AnnouncingNode {
   readonly node: string
   readonly isThisNode: boolean

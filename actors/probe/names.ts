@@ -1,4 +1,5 @@
-import type { ObservationByProbe, NeighborExchange, Observations } from "../../diagnosis/observations.ts"
+import type { NeighborExchange, Observations, ResolutionObservation } from "../../diagnosis/observations.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Adds the node name to each ARP or NDP reply. `nodeOf` returns undefined for a MAC outside the cluster. */
 export function addNodeNamesToReplies(
@@ -6,6 +7,7 @@ export function addNodeNamesToReplies(
   nodeOf: (mac: string) => string | undefined,
 ): Observations["answers"] {
   const { answerers } = answers
+  if (answerers === undefined || "error" in answerers) return answers
   const named = <Some extends NeighborExchange>(exchange: Some): Some => ({
     ...exchange,
     replies: exchange.replies.map((reply) => {
@@ -13,14 +15,13 @@ export function addNodeNamesToReplies(
       return node === undefined ? reply : { ...reply, node }
     }),
   })
-  const answerer = (observation: ObservationByProbe["answerers"][number]): ObservationByProbe["answerers"][number] => ({
-    ...observation,
-    byBroadcast: named(observation.byBroadcast),
-    ...(observation.byUnicast && { byUnicast: named(observation.byUnicast) }),
-    ...(observation.forNodeAddress && { forNodeAddress: named(observation.forNodeAddress) }),
-  })
-  return {
-    ...answers,
-    ...(answerers && "observation" in answerers && { answerers: { observation: answerers.observation.map(answerer) } }),
-  }
+  const observation = answerers.observation.map(({ byBroadcast, byUnicast, forNodeAddress, ...rest }) =>
+    omitUndefined<ResolutionObservation>({
+      ...rest,
+      byBroadcast: named(byBroadcast),
+      byUnicast: byUnicast && named(byUnicast),
+      forNodeAddress: forNodeAddress && named(forNodeAddress),
+    }),
+  )
+  return { ...answers, answerers: { observation } }
 }

@@ -12,6 +12,7 @@ import type { ArrivalProbeName, ObserverRequest, ObserverProbeName, ProbeCommand
 import { addNodeNamesToReplies } from "./names.ts"
 import { buildProbeSubject } from "./subject.ts"
 
+/** The speaker's actors that the probe actor queries. */
 export interface ProbeConfig {
   readonly nodeName: string
   readonly announcer: ActorRef<AnnouncerCommand>

@@ -5,6 +5,7 @@ import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocol
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
 import { type ProbeLink, type ProbeContext, sleepInProbe } from "./context.ts"
+import type { Result } from "../../common/result.ts"
 
 export interface NeighborReply {
   readonly ip: Ip
@@ -14,6 +15,7 @@ export interface NeighborReply {
   readonly atMs: number
 }
 
+/** The sender address and monotonic time of a request, by which its replies are recognized. */
 export interface SentRequest {
   readonly sender: Ip
   readonly atMs: number
@@ -67,11 +69,12 @@ export class NeighborResolver {
   }
 }
 
+/** Opens a packet socket for ARP or NDP on one link. The caller must close the resolver. */
 export function openNeighborResolver(
   link: ProbeLink,
   family: "ipv4" | "ipv6",
   context: ProbeContext,
-): { readonly ok: true; readonly value: NeighborResolver } | { readonly ok: false; readonly error: NetworkError } {
+): Result<NeighborResolver, NetworkError> {
   const { environment } = context
   const replies: NeighborReply[] = []
   const [frames, decode] =

@@ -3,7 +3,14 @@ import { parseMac } from "../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Family, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { SessionReport } from "../session/messages.ts"
-import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess } from "./context.ts"
+import {
+  toProbeFailure,
+  type ProbeLink,
+  type ProbeContext,
+  toProbeSystemError,
+  toProbeSuccess,
+  maxNeighborsRead,
+} from "./context.ts"
 import { findSourceAddress, resolveMac } from "./resolver.ts"
 
 /** The egress interface and next hop towards a BGP peer. */
@@ -14,8 +21,7 @@ export interface RouterPath {
   readonly gateway?: Ip
 }
 
-const maxNeighbours = 20_000
-
+/** Looks up the route to a BGP peer in the kernel. Sends no packets. */
 export function findRouterPath(
   { transport, address }: Pick<SessionReport, "transport" | "address">,
   { host, links }: Pick<ProbeContext, "host" | "links">,
@@ -40,7 +46,7 @@ export async function resolveNextHopMac(
   context: ProbeContext,
 ): Promise<ProbeResult<Uint8Array>> {
   const near = gateway ?? peer
-  const neighbours = context.host.neighbours(maxNeighbours)
+  const neighbours = context.host.neighbours(maxNeighborsRead)
   const cached = (neighbours.ok ? neighbours.value : []).find(
     ({ address, interfaceIndex, mac }) => address === near && interfaceIndex === link.index && mac.length === 6,
   )

@@ -55,11 +55,8 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
   const [file, ...others] = defaultFiles === "pod" || defaultFiles === undefined ? [] : defaultFiles
   const owner = file === undefined || others.length > 0 ? undefined : findLabByKubeconfig(file)
   const isLab = file !== undefined && owner !== undefined && (context ?? currentContextOf(file)) === labContext
-  return {
-    ...(isLab && selectLab(owner)),
-    ...(kubeconfig !== undefined && { kubeconfig }),
-    ...(context !== undefined && { context }),
-  }
+  const selectedLab = isLab ? selectLab(owner) : undefined
+  return omitUndefined({ ...selectedLab, kubeconfig: kubeconfig ?? selectedLab?.kubeconfig, context })
 }
 
 /** The context that a lab writes into its kubeconfig. Tools such as `kind create cluster` add theirs, and switch to it. */
@@ -88,7 +85,7 @@ export async function withCluster<T>(options: ClusterOptions, use: (cluster: Clu
   const { kubeconfig, context } = await selectCluster(options)
   // Imported lazily, since commands that read only files do not need it.
   const { loadCluster } = await import("../../kubernetes/client/load.ts")
-  const cluster = await loadCluster(omitUndefined({ kubeconfig, context: context || undefined }))
+  const cluster = await loadCluster(omitUndefined({ kubeconfig, context }))
   if (!cluster.ok) throw new UserError(cluster.error)
   try {
     return await use(cluster.value)

@@ -113,16 +113,13 @@ async function clusterDaemons(
   })
   const wanted = filterByNode(
     node,
-    all.map((pod) => ({ ...pod, name: nameOf(pod), pod })),
+    all.map((pod) => ({ name: nameOf(pod), component: pod.component, pod })),
     location,
   )
-  const missing = wanted.filter(({ running }) => !running)
+  const { running = [], stopped = [] } = Object.groupBy(wanted, ({ pod }) => (pod.running ? "running" : "stopped"))
   return {
-    daemons: wanted
-      .filter(({ running }) => running)
-      .map(({ pod }) => daemonOf(pod))
-      .toSorted(byName),
-    missing: missing.map(({ name, component }) => `${name}: its ${component} is not running`),
+    daemons: running.map(({ pod }) => daemonOf(pod)).toSorted(byName),
+    missing: stopped.map(({ name, component }) => `${name}: its ${component} is not running`),
   }
 }
 

@@ -34,9 +34,7 @@ export interface ActorsResponse {
 }
 
 /** Reads a daemon's version, actor tree and counters. */
-export async function fetchActorTree(at: DebugEndpoint): Promise<ActorsResponse> {
-  return JSON.parse(await sendRequest(at, "GET", "/debug/actors")) as ActorsResponse
-}
+export const fetchActorTree = (at: DebugEndpoint): Promise<ActorsResponse> => requestJson(at, "GET", "/debug/actors")
 
 /**
  * Reads the status of a speaker with all pages of the Services that `query` selects; by default with none. Returns null if
@@ -49,9 +47,7 @@ export async function fetchSpeakerStatus(
   const services: ServiceStatus[] = []
   const parameters = new URLSearchParams({ ...query })
   for (;;) {
-    const page = JSON.parse(
-      await sendRequest(at, "GET", `/debug/status?${parameters.toString()}`),
-    ) as SpeakerStatus | null
+    const page = await requestJson<SpeakerStatus | null>(at, "GET", `/debug/status?${parameters.toString()}`)
     if (page === null) return null
     services.push(...page.services)
     if (page.continue === undefined) return { ...page, services }
@@ -60,18 +56,12 @@ export async function fetchSpeakerStatus(
 }
 
 /** Reads the routes of one peer. Returns null if the speaker timed out. */
-export async function fetchBgpRoutes(at: DebugEndpoint, peer: string): Promise<RoutesReport | null> {
-  return JSON.parse(
-    await sendRequest(at, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`),
-  ) as RoutesReport | null
-}
+export const fetchBgpRoutes = (at: DebugEndpoint, peer: string): Promise<RoutesReport | null> =>
+  requestJson(at, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
 
 /** Reads the controller's verdicts on unreachable nodes and on `node`. Returns null if the controller timed out. */
-export async function fetchDeadNodes(at: DebugEndpoint, node: string): Promise<DeadNodesStatus | null> {
-  return JSON.parse(
-    await sendRequest(at, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`),
-  ) as DeadNodesStatus | null
-}
+export const fetchDeadNodes = (at: DebugEndpoint, node: string): Promise<DeadNodesStatus | null> =>
+  requestJson(at, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
 
 /**
  * Crashes an actor.
@@ -91,7 +81,7 @@ export async function requestDrain(
   force: boolean,
 ): Promise<DrainStatus> {
   const method = { status: "GET", drain: "POST", undo: "DELETE" }[operation]
-  return JSON.parse(await sendRequest(at, method, `/debug/drain${force ? "?force=true" : ""}`)) as DrainStatus
+  return requestJson(at, method, `/debug/drain${force ? "?force=true" : ""}`)
 }
 
 /**
@@ -107,9 +97,7 @@ export async function requestProbe(
 ): Promise<Observations> {
   const query = new URLSearchParams({ service, probes: probeNames.join() })
   for (const [name, value] of Object.entries(targets)) query.set(name, String(value))
-  return JSON.parse(
-    await sendRequest(at, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal),
-  ) as Observations
+  return requestJson(at, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal)
 }
 
 /** The timeout of a probe request. It is long, because a probe may have to wait for the speaker's ARP rate limit. */
@@ -118,7 +106,7 @@ const probeTimeoutMs = 30_000
 /** Returns the frames captured since the last request with the same `id`. */
 export async function fetchCapture(at: DebugEndpoint, id: string, address: string): Promise<CapturedFrames> {
   const query = new URLSearchParams({ id, address })
-  return JSON.parse(await sendRequest(at, "POST", `/debug/capture?${query.toString()}`)) as CapturedFrames
+  return requestJson(at, "POST", `/debug/capture?${query.toString()}`)
 }
 
 /** Selects entries of a daemon's history. */
@@ -147,17 +135,15 @@ export async function fetchHistory(
   if (after !== undefined) query.set("after", after)
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))
   const requestedAtMs = Date.now()
-  const body = await sendRequest(
-    at,
-    "GET",
-    `/debug/history?${query.toString()}`,
-    defaultTimeoutMs + waitSeconds * 1000,
-    signal,
-  )
+  const timeoutMs = defaultTimeoutMs + waitSeconds * 1000
+  const body = await sendRequest(at, "GET", `/debug/history?${query.toString()}`, timeoutMs, signal)
   return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as History }
 }
 
 const defaultTimeoutMs = 5_000
+
+const requestJson = async <Body>(...request: Parameters<typeof sendRequest>): Promise<Body> =>
+  JSON.parse(await sendRequest(...request)) as Body
 
 async function sendRequest(
   at: DebugEndpoint,
@@ -176,18 +162,11 @@ async function sendRequest(
       : // An HTTP agent would open its own connection instead of using the forwarded one.
         { createConnection: () => stream, host: "localhost" }
   try {
-    const headers = { connection: "close", ...(token && { authorization: `Bearer ${token}` }) }
-    return await readResponse(
-      name,
-      omitUndefined({
-        ...location,
-        method,
-        path,
-        headers,
-        timeout: timeoutMs,
-        signal,
-      }),
-    )
+    const headers = omitUndefined<http.OutgoingHttpHeaders>({
+      connection: "close",
+      authorization: token ? `Bearer ${token}` : undefined,
+    })
+    return await readResponse(name, omitUndefined({ ...location, method, path, headers, timeout: timeoutMs, signal }))
   } finally {
     stream?.destroy()
   }

@@ -28,8 +28,8 @@ const components = ["controller", "speaker"] as const
 /** Selects controller and speaker Pods by their component label or container name. */
 export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPod[] {
   return pods.flatMap((pod) => {
-    const { name, labels: labelled } = getObjectAt(pod, "metadata")
-    const labels = asStringMap(labelled)
+    const metadata = getObjectAt(pod, "metadata")
+    const labels = asStringMap(metadata["labels"])
     const spec = getObjectAt(pod, "spec")
     const main = asArray(spec["containers"]).filter(isObject)
     const names = [...asArray(spec["initContainers"]).filter(isObject), ...main].map((one) => asString(one["name"]))
@@ -42,7 +42,7 @@ export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPo
     const restarted = states.filter(({ restartCount }) => Number(restartCount) > 0).map((one) => asString(one["name"]))
     return [
       {
-        name: asString(name),
+        name: asString(metadata["name"]),
         node: asString(spec["nodeName"]),
         component,
         containers: names,
@@ -69,6 +69,7 @@ function healthPortOf(container: JsonObject): number {
   return Number.isInteger(port) && port > 0 && port < 65_536 ? port : 17472
 }
 
+/** Selects the part of a log to read. `limitBytes` keeps the newest part. */
 export interface LogOptions {
   readonly namespace: string
   readonly sinceSeconds: number | undefined
@@ -87,7 +88,7 @@ export async function readLog(
     verb: "get",
     path: `/api/v1/namespaces/${namespace}/pods/${pod}/log`,
     resource: "pods/log",
-    query: { container, sinceSeconds, timestamps: true, ...(previous && { previous }) },
+    query: { container, sinceSeconds, timestamps: true, previous: previous || undefined },
     signal: AbortSignal.timeout(120_000),
   })
   if (!opened.ok) return { failure: opened.error.message }

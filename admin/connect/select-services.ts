@@ -5,7 +5,7 @@ import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import { serviceCollection } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { listCollection } from "../manifests/cluster.ts"
+import { listCollectionOrThrow } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"
 
 /** The flags -n, -A and -l, with the same meaning as in kubectl. */
@@ -88,9 +88,8 @@ export async function fetchServices(
     (name === undefined ? undefined : exactKey(name, scope, defaultNamespace)?.split("/")[0]) ?? scope.namespace
   const path =
     namespace === undefined ? serviceCollection.path : `/api/v1/namespaces/${encodeURIComponent(namespace)}/services`
-  const listed = await listCollection(cluster, { ...serviceCollection, path })
-  if ("failure" in listed) throw new UserError(`cannot list services: ${listed.failure}`)
-  return selectServices(listed.objects, name, scope, defaultNamespace)
+  const services = await listCollectionOrThrow(cluster, { ...serviceCollection, path })
+  return selectServices(services, name, scope, defaultNamespace)
 }
 
 /** Returns the `namespace/name` of a named Service, or undefined if the name can match more than one. */

@@ -38,14 +38,8 @@ export async function diagnoseServices(
   name: string | undefined,
   request: DiagnoseRequest,
 ): Promise<readonly Diagnosis[]> {
-  const {
-    namespace,
-    only,
-    from,
-    troupeNamespace: installNamespace,
-    lbClass,
-    signal = new AbortController().signal,
-  } = request
+  const { namespace, only, from, lbClass, signal = new AbortController().signal } = request
+  const installNamespace = request.troupeNamespace
   const keyIn = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = from === undefined ? undefined : parseIp(from)
   if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)

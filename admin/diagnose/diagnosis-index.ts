@@ -2,12 +2,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type {
-  AllocationState as Allocated,
-  ServiceAnnouncers,
-  DiagnosisInput,
-  NodeSession,
-} from "../../diagnosis/input.ts"
+import type { AllocationState, ServiceAnnouncers, DiagnosisInput, NodeSession } from "../../diagnosis/input.ts"
 import {
   isObject,
   type JsonObject,
@@ -25,13 +20,14 @@ import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import { type ObjectSet } from "../manifests/objects.ts"
 import { type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
-import { predictAnnouncements, compileActiveConfiguration } from "../planning/announcements.ts"
+import { predictAnnouncements, compileActiveConfiguration, type SpeakerContext } from "../planning/announcements.ts"
 import { collectLiveState } from "../planning/live-state.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listLostMembers } from "../status/checks.ts"
 import { findGossipPartitions, withObservedLeader } from "./speaker-views.ts"
 import { findDisruptions } from "./disruptions.ts"
+import { getServiceKey } from "../connect/select-services.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
 export interface ClusterState {
@@ -51,6 +47,7 @@ export interface ClusterState {
   readonly client?: Ip
 }
 
+/** The input for diagnosing each Service of one cluster snapshot. */
 export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipCuts"> {
   readonly hasNamespace: (name: string) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
@@ -66,12 +63,12 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(facts.services.values(), facts.configuration)
   const force = compileActiveConfiguration(facts, installNamespace)
-  const liveState = collectLiveState(statuses)
+  const live = collectLiveState(statuses)
   const { sessions } = readReportedStatus(objects.values())
   const speakers = readySpeakers(facts.speakers, objects)
   const disruptions = findDisruptions(gathered.histories ?? [])
   const ofKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
-  const manifests = new Map(ofKind("Service").map((object) => [keyOf(object), object]))
+  const manifests = new Map(ofKind("Service").map((object) => [getServiceKey(object), object]))
   const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => toEndpointSliceFacts(slice)?.service)
   const errors = force.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
   const rejected = deduplicate(statuses.flatMap(({ configuration }) => configuration.errors))
@@ -91,7 +88,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     gossipCuts: findGossipPartitions(statuses),
   }
 
-  function allocated(service: ServiceFacts): Allocated {
+  function allocated(service: ServiceFacts): AllocationState {
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
       return { kind: "other-class", serviceClass: service.loadBalancerClass ?? "" }
     if (allocation.pools === undefined)
@@ -115,13 +112,8 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
       const service = facts.services.get(key)
       if (service === undefined) return undefined
       const endpoints = facts.endpoints.get(key)
-      const { nodes } = facts
-      const elected = predictAnnouncements(
-        service,
-        endpoints,
-        force,
-        omitUndefined({ nodes, speakers, loadBalancerClass, live: liveState }),
-      )
+      const speakerContext = omitUndefined<SpeakerContext>({ nodes: facts.nodes, speakers, loadBalancerClass, live })
+      const elected = predictAnnouncements(service, endpoints, force, speakerContext)
       const pool = poolFor(service)
       const announcement = withObservedLeader(elected, service, pool, statuses)
       const known = sessionsOf(announcement, statuses, sessions)
@@ -168,11 +160,6 @@ function readySpeakers(speakers: ClusterFacts["speakers"], objects: ObjectSet): 
   return new Set([...speakers].filter((node) => ready.has(node)))
 }
 
-const keyOf = (object: JsonObject): ServiceKey => {
-  const { namespace, name } = getObjectAt(object, "metadata")
-  return `${asString(namespace)}/${asString(name)}`
-}
-
 /**
  * Returns the sessions that carry the Service's routes, from the speakers' statuses or else from BGPSessionState
  * objects.
@@ -185,38 +172,18 @@ function sessionsOf(
   const pairs = new Set(bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node}\n${peer}`)))
   return [...pairs].flatMap((pair): readonly NodeSession[] => {
     const [node = "", peer = ""] = pair.split("\n")
-    const live = statuses.find((status) => status.node === node)
-    const session = live?.sessions.find(({ name }) => name === peer)
+    const session = statuses.find((status) => status.node === node)?.sessions.find(({ name }) => name === peer)
     if (session !== undefined) {
       const { address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, transport } = session
       const { authentication } = transport
       const times = { sinceMs, lostMs, passwordChangedMs }
-      return [
-        omitUndefined({
-          node,
-          peer,
-          address,
-          port,
-          state,
-          ...times,
-          authentication,
-          lastError,
-          families: session.negotiated?.families,
-        }),
-      ]
+      const families = session.negotiated?.families
+      return [omitUndefined({ node, peer, address, port, state, ...times, authentication, lastError, families })]
     }
     const reported = written.find((one) => one.node === node && one.peer === peer)
     if (reported === undefined) return []
     const state = reported.state === "Established" ? "established" : "idle"
-    return [
-      omitUndefined({
-        node,
-        peer,
-        address: reported.address,
-        state,
-        lastError: reported.lastError || undefined,
-      }),
-    ]
+    return [omitUndefined({ node, peer, address: reported.address, state, lastError: reported.lastError || undefined })]
   })
 }
 

@@ -19,12 +19,13 @@ import type { ClusterState } from "./diagnosis-index.ts"
 /** Number of speakers that are queried for all their decisions. The decisions of the others are computed locally. */
 const maxFullStatuses = 8
 
+/** Selects the installation whose state is read. */
 export interface GatherClusterOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly lbClass?: string | undefined
   readonly client?: Ip | undefined
-  /** The only Service that the speakers are asked about. If it is undefined, all Services are of interest. */
+  /** The only Service whose status is requested from the speakers. If it is undefined, all Services are of interest. */
   readonly service?: ServiceKey | undefined
 }
 

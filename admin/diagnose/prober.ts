@@ -86,8 +86,8 @@ export class SpeakerProber {
     targets: ProbeTargets,
   ): Promise<Observations> {
     const service = input.service.key
-    const failure = (reasons: string): Observations => {
-      const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", reasons } }]))
+    const failure = (message: string): Observations => {
+      const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", message } }]))
       return { service, node, atMs: Date.now(), durationMs: 0, answers }
     }
     const speaker = this.#speakers.find(({ name }) => name === node)

@@ -12,20 +12,15 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, verbose: 
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
   const section = (title: string, items: readonly Advice[]) =>
     items.length === 0 ? [] : [`${title}:`, ...items.flatMap((item) => describeAdvice(item, width))]
+  const toAdvice = (texts: readonly string[]) => texts.map((text) => ({ text }))
   return [
     [line],
     shown.flatMap((step) => describeStep(step, column, width)),
-    section(
-      "Evidence",
-      evidence.map((text) => ({ text })),
-    ),
+    section("Evidence", toAdvice(evidence)),
     section("Possible causes", candidates),
     section("Fix", fix),
     section("Inspect", commands),
-    section(
-      "Warnings",
-      warnings.map((text) => ({ text })),
-    ),
+    section("Warnings", toAdvice(warnings)),
   ]
     .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
     .join("\n\n")
@@ -37,14 +32,11 @@ function groupedLines(
   state: string,
   reasonOf: (one: Diagnosis) => string | undefined,
 ): readonly string[] {
-  return [...Map.groupBy(all, reasonOf)].flatMap(([reason, group]) =>
-    group.length === 1
-      ? group.map(({ line }) => line)
-      : `${group.length} Services ${state} because ${reason} (${formatList(
-          group.map(({ service }) => service),
-          3,
-        )})`,
-  )
+  return [...Map.groupBy(all, reasonOf)].flatMap(([reason, group]) => {
+    if (group.length === 1) return group.map(({ line }) => line)
+    const services = group.map(({ service }) => service)
+    return `${group.length} Services ${state} because ${reason} (${formatList(services, 3)})`
+  })
 }
 
 /** Describes the broken Services, with one line for each cause. */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { isObject, type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString, parseJson } from "../../kubernetes/client/json.ts"
 
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
@@ -26,14 +26,8 @@ function comparableFields(object: JsonObject): JsonObject {
   return { ...rest, labels, annotations: content }
 }
 
-function readLastApplied(present: JsonObject): JsonObject {
-  try {
-    const content: unknown = JSON.parse(asString(getObjectAt(present, "metadata", "annotations")[lastApplied]) || "{}")
-    return isObject(content) ? content : {}
-  } catch {
-    return {}
-  }
-}
+const readLastApplied = (present: JsonObject): JsonObject =>
+  getObjectAt(parseJson(asString(getObjectAt(present, "metadata", "annotations")[lastApplied])))
 
 function mergeThreeWay(present: JsonObject, wanted: JsonObject, before: JsonObject): JsonObject {
   const result = new Map(Object.entries(present))

@@ -36,6 +36,7 @@ export interface ManifestReport {
   readonly findings: readonly ManifestFinding[]
 }
 
+/** The installation against which manifests are validated. */
 export interface ManifestCheckOptions {
   readonly mode: BgpMode
   /** The namespace of the installation. */
@@ -66,20 +67,20 @@ export function checkManifests(
     )
   const isPartial = unrendered.length > 0
   const known = new Map<string, ObjectWithSource>()
+  const add = (severity: ManifestFinding["severity"], manifest: ObjectWithSource, field: string, text: string) =>
+    findings.push(finding(severity, manifest, installNamespace, field, text))
   for (const manifest of manifests) {
-    const id = getObjectId(manifest.object, installNamespace)
-    const { errors, warnings, isReadable: readable } = checkObject(manifest.object)
-    for (const { path, text } of errors) findings.push(finding("error", manifest, installNamespace, path, text))
-    for (const { path, text } of warnings) findings.push(finding("warning", manifest, installNamespace, path, text))
-    const isMetalLB = isMetalLBResource(manifest.object)
-    for (const { path, text } of checkNamespace(manifest.object, installNamespace))
-      findings.push(finding("error", manifest, installNamespace, path, text))
-    const before = known.get(toObjectKey(id))
-    if (before !== undefined && isMetalLB) {
+    const key = toObjectKey(getObjectId(manifest.object, installNamespace))
+    const { errors, warnings, isReadable } = checkObject(manifest.object)
+    for (const { path, text } of errors) add("error", manifest, path, text)
+    for (const { path, text } of warnings) add("warning", manifest, path, text)
+    for (const { path, text } of checkNamespace(manifest.object, installNamespace)) add("error", manifest, path, text)
+    const before = known.get(key)
+    if (before !== undefined && isMetalLBResource(manifest.object)) {
       const location = before.file === undefined ? "" : `, first at ${before.file}:${before.lineOf("")}`
-      findings.push(finding("error", manifest, installNamespace, "", `defined twice${location}`))
+      add("error", manifest, "", `defined twice${location}`)
     }
-    if (readable) known.set(toObjectKey(id), manifest)
+    if (isReadable) known.set(key, manifest)
   }
   const facts = buildClusterFacts(
     new Map([...known].map(([key, { object }]) => [key, object])),
@@ -89,34 +90,17 @@ export function checkManifests(
   const at = (id: ObjectId) => known.get(toObjectKey(id))
   for (const error of compileErrors(facts, mode, installNamespace))
     if (!(isPartial && error.transient)) findings.push(ofConfiguration(error, at, installNamespace, complete))
-  for (const warning of [...(isPartial ? [] : findConfigurationWarnings(facts)), ...findModeWarnings(mode, facts)]) {
-    const manifest = at({ ...warning.object, namespace: installNamespace })
-    findings.push(
-      finding(
-        "warning",
-        manifest,
-        installNamespace,
-        warning.field,
-        warning.text,
-        warning.object,
-        specPath(warning.field),
-      ),
-    )
+  const warnings = [...(isPartial ? [] : findConfigurationWarnings(facts)), ...findModeWarnings(mode, facts)]
+  for (const { object, field, text } of warnings) {
+    const manifest = at({ ...object, namespace: installNamespace })
+    findings.push(finding("warning", manifest, installNamespace, field, text, object, specPath(field)))
   }
   for (const manifest of manifests)
     if (isOldConfiguration(manifest)) {
       const text = "This format of MetalLB before 0.13 is no longer read. Convert it with troupe migrate configmap"
-      findings.push(finding("warning", manifest, installNamespace, "", text))
+      add("warning", manifest, "", text)
     } else if (isBgpExtras(manifest, installNamespace) && mode !== "frr")
-      findings.push(
-        finding(
-          "warning",
-          manifest,
-          installNamespace,
-          "data.extras",
-          "this FRR configuration has no effect in this BGP mode",
-        ),
-      )
+      add("warning", manifest, "data.extras", "this FRR configuration has no effect in this BGP mode")
   return {
     valid: findings.every(({ severity }) => severity === "warning"),
     mode,
@@ -167,14 +151,10 @@ function compileErrors(facts: ConfigurationFacts, mode: BgpMode, namespace: stri
   })
 }
 
-const specPath = (field: string | undefined): string =>
-  field === undefined || field === ""
-    ? ""
-    : field === "name"
-      ? "metadata.name"
-      : field.startsWith("metadata.")
-        ? field
-        : `spec.${field}`
+function specPath(field = ""): string {
+  if (field === "name") return "metadata.name"
+  return field === "" || field.startsWith("metadata.") ? field : `spec.${field}`
+}
 
 function finding(
   severity: ManifestFinding["severity"],
@@ -212,6 +192,6 @@ function isBgpExtras({ object }: ObjectWithSource, installNamespace: string): bo
 }
 
 function inFileOrder(a: ManifestFinding, b: ManifestFinding): number {
-  const [one = "", other = ""] = [a.file, b.file]
-  return one === other ? (a.line ?? 0) - (b.line ?? 0) : one < other ? -1 : 1
+  const [fileA = "", fileB = ""] = [a.file, b.file]
+  return fileA === fileB ? (a.line ?? 0) - (b.line ?? 0) : fileA < fileB ? -1 : 1
 }

@@ -14,6 +14,7 @@ import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../..
 import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
 
+/** The objects that were read from a cluster. */
 export interface ClusterObjects {
   /** The default namespace of the kubeconfig's context. */
   readonly namespace: string
@@ -87,6 +88,7 @@ export async function listClusterObjects(
   return { namespace: cluster.namespace ?? "default", objects, warnings }
 }
 
+/** The objects of a collection, or the error that prevented listing it. */
 export type CollectionListing =
   | { readonly objects: readonly JsonObject[] }
   | { readonly resource: string; readonly failure: string }
@@ -112,6 +114,19 @@ export async function listCollection(
     if (next === undefined) return { objects }
   }
   return { resource, failure: `there are more than ${maxPages * pageSize} objects` }
+}
+
+/**
+ * Lists all objects of a collection.
+ * @throws {UserError} if the list fails.
+ */
+export async function listCollectionOrThrow(
+  cluster: Pick<Cluster, "request">,
+  collection: Collection,
+): Promise<readonly JsonObject[]> {
+  const listed = await listCollection(cluster, collection)
+  if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
+  return listed.objects
 }
 
 /** Names the RBAC right to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */

@@ -40,9 +40,6 @@ const clusterIPs = (service: JsonObject | undefined): readonly string[] => {
 }
 const familyOf = (ip: string) => (ip.includes(":") ? "IPv6" : ip.includes(".") ? "IPv4" : undefined)
 
-/** Stand-ins for cluster IPs. Only their family matters. */
-const placeholder = { IPv4: "0.0.0.0", IPv6: "::" } as const
-
 /**
  * Applies the API server's defaults that affect a Service's addresses, and clears the load balancer status of other
  * types. Omitted IP families are taken from `before`.
@@ -81,4 +78,5 @@ export function applyServiceDefaults(
   }
 }
 
-const ipOf = (family: string): string => (family === "IPv6" ? placeholder.IPv6 : placeholder.IPv4)
+/** Returns a stand-in for a cluster IP that is not assigned yet. Only its family matters. */
+const ipOf = (family: string): string => (family === "IPv6" ? "::" : "0.0.0.0")

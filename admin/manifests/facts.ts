@@ -92,7 +92,7 @@ function resources(objects: ObjectSet, installNamespace: string) {
       else unreadable.push({ id, text: facts.error.map(({ path, rule }) => `${path} ${rule}`).join("; ") })
     }
   }
-  // The schema check, made just now, gave each spec the shape of its kind.
+  // `toResourceFacts` has validated each spec against the schema of its kind.
   return { configuration: found as unknown as Resources, unreadable }
 }
 

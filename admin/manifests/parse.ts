@@ -10,7 +10,7 @@ import {
   type Tags,
   visit,
 } from "yaml"
-import { isObject, type JsonObject } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, parseJson } from "../../kubernetes/client/json.ts"
 
 /** The content of a file or of standard input. */
 export interface ManifestSource {
@@ -73,7 +73,7 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
       errors.push({ file, line: lineOf(""), text: `only the first ${maxObjects} objects are read` })
   }
   // Large JSON dumps are parsed natively. The slower YAML parser runs only when a line number is needed.
-  const json = jsonOf(text)
+  const json = /^\s*[{[]/.test(text) ? parseJson(text) : undefined
   if (json !== undefined) {
     let lines: Lines | undefined
     return add(json, (path) => (lines ??= linesOfJson(text))(path))
@@ -121,15 +121,6 @@ const isJsonPatch = (value: unknown): boolean =>
   Array.isArray(value) && value.length > 0 && value.every((item) => isObject(item) && "op" in item && "path" in item)
 
 const firstLine = (message: string): string => message.split("\n")[0] ?? message
-
-function jsonOf(text: string): unknown {
-  if (!/^\s*[{[]/.test(text)) return undefined
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
-}
 
 /** Reads `yes`, `no`, `on` and `off` as booleans, as kubectl does (YAML 1.1). */
 const customTags = (tags: Tags): Tags => [

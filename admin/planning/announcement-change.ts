@@ -28,14 +28,15 @@ export interface PlannedRoute {
 export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAnnouncers): AnnouncementChange {
   const starts = without(after.bgp, before.bgp)
   const stops = without(before.bgp, after.bgp)
-  const [was, is] = [before.layer2?.node, after.layer2?.node]
+  const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
+  const hasMoved = oldLeader !== newLeader
   const changed = new Set([...starts, ...stops].map(({ node }) => node))
   return {
-    changes: was !== is || changed.size > 0,
+    changes: hasMoved || changed.size > 0,
     layer2: omitUndefined({
-      before: was,
-      after: is,
-      reasons: was === is ? [] : describeLayer2Reasons(after),
+      before: oldLeader,
+      after: newLeader,
+      reasons: hasMoved ? describeLayer2Reasons(after) : [],
     }),
     bgp: {
       starts: groupRoutes(starts),

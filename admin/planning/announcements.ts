@@ -1,5 +1,4 @@
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import type { Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import {
   type ServiceWithEndpoints,
@@ -17,6 +16,7 @@ import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterFacts } from "../manifests/facts.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
+import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that each node's speaker is expected to use. */
 export interface ActiveConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
@@ -147,11 +147,13 @@ export function predictAnnouncements(
     verdicts.set(node, verdict)
     const { decision } = verdict
     if (decision.kind !== "considered") continue
-    leader ??= findLeader(decision.layer2.reasons)
+    leader ??= listCandidates(verdict)[0]
     if (decision.bgp.decision.kind !== "announce") continue
     for (const { prefix, peers } of decision.bgp.decision.routes) {
-      const to = peersOf(speakerContext.live?.peers(node) ?? peersFor(snapshot, speakerContext.nodes.get(node)), peers)
-      if (to.length > 0) bgp.push({ node, prefix, peers: to })
+      const active = speakerContext.live?.peers(node) ?? peersFor(snapshot, speakerContext.nodes.get(node))
+      // An advertisement without a list of peers selects all of them.
+      const selected = active.filter((name) => peers.length === 0 || peers.includes(name))
+      if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
   // The leader may have been evaluated without an election.
@@ -175,10 +177,6 @@ function speakerNodes(
   const all = live?.speakers ?? speakers
   return [...(all === "off" ? nodes.keys() : all)].filter((node) => snapshots.has(node)).sort()
 }
-
-/** Returns the winner of the layer 2 election, or undefined if none was held. */
-export const findLeader = (reasons: readonly Layer2Reason[]): string | undefined =>
-  reasons.flatMap((reason) => (reason.rule === "election" ? reason.candidates : []))[0]?.node
 
 function view(
   nodeName: string,
@@ -204,7 +202,3 @@ const peersFor = (snapshot: ConfigurationSnapshot, node: NodeFacts | undefined):
   snapshot.peers
     .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, node?.labels ?? {}))
     .map(({ name }) => name)
-
-/** Filters peers by an advertisement's list. An empty list selects all. */
-const peersOf = (peers: readonly string[], named: readonly string[]): readonly string[] =>
-  peers.filter((name) => named.length === 0 || named.includes(name))

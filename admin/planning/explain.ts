@@ -24,11 +24,12 @@ import { formatObjectId, type ObjectSet } from "../manifests/objects.ts"
 import { type ReportedStatus, type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
-import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listCandidates, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { isSessionUp } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfiguration } from "./announcements.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
+import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The result of `troupe explain` for one Service. */
 export interface ServiceExplanation {
@@ -116,7 +117,7 @@ function explainOne(
   options: ExplainOptions,
 ): ServiceExplanation {
   const { key } = service
-  const addresses = service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
+  const addresses = listServiceAddresses({ service })
   const pool = service.annotations[poolAnnotation]
   return omitUndefined({
     service: key,
@@ -182,7 +183,7 @@ function explainAllocation(
   }
   if (pools === undefined) return { state: "not-decided", reasons: ["no valid pools are known"], pools: [] }
   const verdict = allocation.preview(service)
-  const { state, hasChanged: changed, ingress } = verdict.decision
+  const { state, hasChanged, ingress } = verdict.decision
   const rule = verdict.decision.condition?.status === "True" ? verdict.decision.condition.message : undefined
   return omitUndefined({
     state,
@@ -190,7 +191,7 @@ function explainAllocation(
     rule,
     pools: explainPools(service, pools, allocation.preview({ ...service, ingress: [] }).reasons),
     due:
-      changed && ingress.join() !== service.ingress.map(({ ip }) => ip).join()
+      hasChanged && ingress.join() !== service.ingress.map(({ ip }) => ip).join()
         ? [`the Service should have ${ingress.join(", ") || "no address"}, but the controller has not updated it yet`]
         : undefined,
   })
@@ -247,7 +248,9 @@ function explainAnnouncements(
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)
-  const election = layer2Texts(decided, "election")
+  const election = listLayer2Reasons(decided)
+    .filter(({ rule }) => rule === "election" || rule === "candidate-excluded")
+    .map(describeLayer2Reason)
   const unevaluated = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
   return omitUndefined({
     layer2: leader,
@@ -295,33 +298,18 @@ const downSessions = (
 const downText = ({ peer, state, lastError }: ReportedSession): string =>
   `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
-type Considered = Extract<ServiceVerdict["decision"], { kind: "considered" }>
-const consideredIn = ({ decision }: ServiceVerdict): Considered | undefined =>
-  decision.kind === "considered" ? decision : undefined
-
-function layer2Texts(verdict: ServiceVerdict | undefined, rule: "election"): readonly string[] {
-  const reasons = (verdict && consideredIn(verdict))?.layer2.reasons ?? []
-  return reasons
-    .filter((reason) => reason.rule === rule || reason.rule === "candidate-excluded")
-    .map(describeLayer2Reason)
-}
-
 /** Returns one node's layer 2 reasons, without the election, which is shown once for all nodes. */
 function describeLayer2Reasons(verdict: ServiceVerdict, leads: boolean, leader: string | undefined): readonly string[] {
-  const considered = consideredIn(verdict)
-  if (considered === undefined) return verdict.reasons.map(describeServiceReason)
-  const { reasons } = considered.layer2
-  const own = reasons.filter(
+  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeServiceReason)
+  const own = verdict.decision.layer2.reasons.filter(
     ({ rule }) => rule !== "election" && (leader === undefined || rule !== "candidate-excluded"),
   )
-  if (leads) return own.map(describeLayer2Reason)
-  return own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} is elected`]
+  return leads || own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} is elected`]
 }
 
 function describeBgpReasons(verdict: ServiceVerdict, peers: number): readonly string[] {
-  const considered = consideredIn(verdict)
-  if (considered === undefined) return verdict.reasons.map(describeServiceReason)
-  const { decision, reasons } = considered.bgp
+  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeServiceReason)
+  const { decision, reasons } = verdict.decision.bgp
   if (decision.kind === "withhold") return reasons.map(describeBgpReason)
   return [peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node"]
 }

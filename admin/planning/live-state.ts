@@ -8,8 +8,6 @@ export interface LiveSpeakerState {
   readonly verdict: (node: string, service: ServiceKey) => ServiceVerdict | undefined
   /** Returns the names of the node's BGPPeers. */
   readonly peers: (node: string) => readonly string[] | undefined
-  /** Nodes whose speaker was queried. */
-  readonly nodes: ReadonlySet<string>
   /** The live gossip members. Undefined without gossip. */
   readonly speakers: ReadonlySet<string> | undefined
 }
@@ -30,7 +28,6 @@ export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeake
   return {
     verdict: (node, service) => byNode.get(node)?.verdicts.get(service),
     peers: (node) => byNode.get(node)?.peers,
-    nodes: new Set(byNode.keys()),
     speakers: liveMembers.length === 0 ? undefined : new Set([...liveMembers, ...byNode.keys()]),
   }
 }

@@ -20,7 +20,9 @@ import {
   type SpeakerContext,
 } from "./announcements.ts"
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
+import { listServiceAddresses } from "../../diagnosis/text.ts"
 
+/** The installation for which a plan is computed. */
 export interface PlanOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
@@ -197,18 +199,14 @@ function applyService(
 ): void {
   for (const facts of buildClusterFacts(new Map([[key, object]]), installNamespace).services.values()) {
     const current = allocation.facts(facts.key)
-    const pool = current?.annotations[poolAnnotation]
-    const keeps = current !== undefined && facts.type === "LoadBalancer"
-    allocation.updateService(
-      keeps
-        ? {
-            ...facts,
-            ingress: current.ingress,
-            ...(current.conditions && { conditions: current.conditions }),
-            annotations: { ...facts.annotations, ...(pool !== undefined && { [poolAnnotation]: pool }) },
-          }
-        : facts,
-    )
+    if (current === undefined || facts.type !== "LoadBalancer") {
+      allocation.updateService(facts)
+      continue
+    }
+    const { ingress, conditions = facts.conditions } = current
+    const pool = current.annotations[poolAnnotation]
+    const annotations = pool === undefined ? facts.annotations : { ...facts.annotations, [poolAnnotation]: pool }
+    allocation.updateService(omitUndefined({ ...facts, ingress, conditions, annotations }))
   }
 }
 
@@ -260,8 +258,8 @@ function createComparer(
   }
 }
 
-const addressesOf = (facts: ServiceFacts | undefined): readonly string[] =>
-  (facts?.ingress ?? []).flatMap(({ ip }) => (ip === "" ? [] : [ip]))
+const addressesOf = (service: ServiceFacts | undefined): readonly string[] =>
+  service === undefined ? [] : listServiceAddresses({ service })
 
 const reasonsOf = (reconciles: readonly SimulatedReconcile[]): readonly string[] => {
   const changing = reconciles.filter(({ verdict }) => verdict.decision.hasChanged)

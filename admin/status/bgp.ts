@@ -61,14 +61,8 @@ export function describeSession({ node, session, bfd, routes }: SessionView, now
     ],
     ...describeImport(session),
     ...(session.negotiated === undefined ? [] : describeNegotiated(session.negotiated)),
-    ...several(
-      "offered",
-      session.offered?.map(({ text }) => text),
-    ),
-    ...several(
-      "received",
-      session.received?.map(({ text }) => text),
-    ),
+    ...several("offered", session.offered),
+    ...several("received", session.received),
     ...(session.bfd !== undefined
       ? [["BFD", session.bfd]]
       : bfd.length === 0
@@ -88,17 +82,12 @@ function describePeer({ transport, myASN, peerASN, negotiated }: SessionReport):
   const { local, remote, authentication, ttlSecurityHops, interface: device, vrf } = transport
   const signed = { none: "no authentication", md5: "signed with TCP MD5", ao: "signed with TCP-AO" }[authentication]
   const ttl = ttlSecurityHops === undefined ? "no TTL security" : `TTL security within ${ttlSecurityHops} hops`
+  const options = [signed, ttl]
+  if (device !== undefined) options.push(`interface ${device}`)
+  if (vrf !== undefined) options.push(`VRF ${vrf}`)
   return [
     ["transport", `${local === undefined ? "not connected" : withPort(local)} to ${withPort(remote)}`],
-    [
-      "",
-      [
-        signed,
-        ttl,
-        ...(device === undefined ? [] : [`interface ${device}`]),
-        ...(vrf === undefined ? [] : [`VRF ${vrf}`]),
-      ].join(", "),
-    ],
+    ["", options.join(", ")],
     ["AS numbers", `local ${myASN}, remote ${negotiated?.peerASN ?? peerASN}`],
     ...(negotiated === undefined ? [] : [["router id", negotiated.peerRouterId]]),
   ]
@@ -128,7 +117,6 @@ function describeNegotiated(negotiated: NegotiatedReport): string[][] {
       ? "none: the hold time is 0"
       : `hold ${holdSeconds} s, KEEPALIVE every ${round(keepaliveSeconds)} s`
   const kept = restart === undefined ? "" : `, ${restart.notifications ? "also" : "but not"} after a NOTIFICATION`
-  const refresh = { no: "no", plain: "plain", enhanced: "enhanced" }[negotiated.routeRefresh]
   return [
     ["timers", timers],
     ["families", families.map(familyName).join(", ") || "none in common"],
@@ -136,7 +124,7 @@ function describeNegotiated(negotiated: NegotiatedReport): string[][] {
       "negotiated",
       [
         `4-octet AS ${yes(negotiated.fourOctetAs)}`,
-        `route refresh ${refresh}`,
+        `route refresh ${negotiated.routeRefresh}`,
         `extended messages ${yes(negotiated.extendedMessage)}`,
         `extended next hop ${yes(negotiated.extendedNextHop)}`,
       ].join(", "),
@@ -149,8 +137,9 @@ const yes = (value: boolean): string => (value ? "yes" : "no")
 const round = (seconds: number): string => String(Math.round(seconds * 10) / 10)
 const familyName = (family: Family): string => (family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast")
 
-const several = (label: string, texts: readonly string[] | undefined): string[][] =>
-  (texts ?? []).map((text, i) => [i === 0 ? label : "", text])
+/** Returns one row for each capability. Only the first row has the label. */
+const several = (label: string, capabilities: SessionReport["offered"] = []): string[][] =>
+  capabilities.map(({ text }, i) => [i === 0 ? label : "", text])
 
 function bfdText(
   { state, sinceMs, diagnostic, key, transmitIntervalMs, detectionTimeMs }: BfdSessionReport,

@@ -27,9 +27,7 @@ export function checkCluster(gathered: GatheredClusterState): {
   const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.errors.length > 0)
   const failures = [
     ...formatFailureLines(diagnoses),
-    ...(isReportedBySpeakers
-      ? []
-      : configurationErrors.map((ineligibleReason) => `the configuration is invalid (${ineligibleReason})`)),
+    ...(isReportedBySpeakers ? [] : configurationErrors.map((error) => `the configuration is invalid (${error})`)),
     ...(gossipCuts.length === 0 ? [] : [describeGossipPartitions(gossipCuts)]),
     ...missing,
   ]

@@ -6,8 +6,8 @@ import tar from "tar-stream"
 
 /** A compressed tar archive that is being written. */
 export interface SupportArchive {
-  /** Adds a file. Returns false if the size limit excludes it. */
-  add(name: string, content: string): Promise<boolean>
+  /** Adds a file, or lists it in `omitted` if it would exceed the size limit. */
+  add(name: string, content: string): Promise<void>
   /** Adds a file regardless of the size limit. */
   addLast(name: string, content: string): Promise<void>
   /** Resolves when everything is written. Rejects if the output fails. */
@@ -46,12 +46,8 @@ export function startSupportArchive(
 
   return {
     async add(name, content) {
-      if (bytes + Buffer.byteLength(content) > limitBytes) {
-        omitted.push(name)
-        return false
-      }
-      await put(name, content)
-      return true
+      if (bytes + Buffer.byteLength(content) > limitBytes) omitted.push(name)
+      else await put(name, content)
     },
     addLast: put,
     async finish() {

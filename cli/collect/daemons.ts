@@ -46,7 +46,7 @@ const maxStatusPages = 100
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
-  transport: DaemonToCollect["transports"][number],
+  transport: DebugTransport,
 ): Promise<readonly string[]> {
   let body = files["status.json"] ?? ""
   for (let page = 2; ; page++) {

@@ -1,7 +1,8 @@
-import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import { type JsonObject, asArray, getObjectAt } from "../../kubernetes/client/json.ts"
 import { describeExplanation } from "../commands/explain.ts"
 import { createObjectSet } from "../../admin/manifests/objects.ts"
 import { createExplainer, type ExplainOptions } from "../../admin/planning/explain.ts"
+import { getServiceKey } from "../../admin/connect/select-services.ts"
 
 /** Maximum number of Services to explain. */
 const limit = 200
@@ -17,11 +18,10 @@ export function explainAllServices(
   const services = all
     .filter((object) => object["kind"] === "Service" && getObjectAt(object, "spec")["type"] === "LoadBalancer")
     .map((service) => {
-      const { namespace, name } = getObjectAt(service, "metadata")
-      const has = asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).length > 0
-      return { key: `${asString(namespace)}/${asString(name)}`, has }
+      const hasAddress = asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).length > 0
+      return { key: getServiceKey(service), hasAddress }
     })
-    .sort((a, b) => Number(a.has) - Number(b.has) || (a.key < b.key ? -1 : 1))
+    .sort((a, b) => Number(a.hasAddress) - Number(b.hasAddress) || (a.key < b.key ? -1 : 1))
   const files: { name: string; content: string }[] = []
   const failures: string[] = []
   if (services.length > limit)

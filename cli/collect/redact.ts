@@ -1,10 +1,12 @@
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Removes secrets from objects and texts by their position. Pure. */
 
 /** Called for each removed secret. `certain` is true if it came from a field for secrets that only administrators write. */
 export type RedactedSecretCallback = (secret: string, certain: boolean) => void
 
+/** The text that replaces a secret. */
 export const redactedPlaceholder = "<redacted>"
 
 const sensitiveName = /passw|passphrase|secret|token|credential|api[-_.]?key|private[-_.]?key|authorization/i
@@ -68,11 +70,12 @@ function withoutData(secret: JsonObject, found: RedactedSecretCallback): JsonObj
         sized(key, value, decode(asString(value))),
       ]),
     )
-  return {
+  const { data, stringData } = secret
+  return omitUndefined({
     ...secret,
-    ...("data" in secret && { data: each(secret["data"], (value) => Buffer.from(value, "base64").toString()) }),
-    ...("stringData" in secret && { stringData: each(secret["stringData"], (value) => value) }),
-  }
+    data: data === undefined ? undefined : each(data, (value) => Buffer.from(value, "base64").toString()),
+    stringData: stringData === undefined ? undefined : each(stringData, (value) => value),
+  })
 }
 
 function withTextsRedacted(map: JsonObject, found: RedactedSecretCallback): JsonObject {
@@ -86,11 +89,11 @@ function withTextsRedacted(map: JsonObject, found: RedactedSecretCallback): Json
     key,
     `<left out, ${Buffer.from(asString(value), "base64").length} bytes>`,
   ])
-  return {
+  return omitUndefined({
     ...map,
-    ...(isObject(data) && { data: Object.fromEntries(texts) }),
-    ...(isObject(binaryData) && { binaryData: Object.fromEntries(binary) }),
-  }
+    data: isObject(data) ? Object.fromEntries(texts) : data,
+    binaryData: isObject(binaryData) ? Object.fromEntries(binary) : binaryData,
+  })
 }
 
 /** Recursively redacts fields, environment variables and arguments with sensitive names, and free text. */
@@ -181,15 +184,8 @@ export function redactText(text: string, found: RedactedSecretCallback): string 
       const bare = value.trim().replace(/^\\?["']|\\?["']$/g, "")
       if (bare === "" || bare.startsWith("<")) return whole
       const lines = /^[|>][+-]?[ \t]*\n/.exec(value)
-      found(
-        lines
-          ? value
-              .slice(lines[0].length)
-              .replace(/^[ \t]+/gm, "")
-              .trim()
-          : bare,
-        false,
-      )
+      const block = lines && value.slice(lines[0].length).replace(/^[ \t]+/gm, "")
+      found(block?.trim() ?? bare, false)
       return lines ? `${before}${redactedPlaceholder}\n` : `${before}${value.replace(bare, () => redactedPlaceholder)}`
     })
 }

@@ -57,7 +57,7 @@ export const runKillCommand = (target: string, options: DaemonOptions): Promise<
   })
 
 /** Formats an actor tree with its restarts, queued messages and last errors. */
-export function renderActorTree(node: ActorTreeNode, parent = "", depth = 0): string {
+function renderActorTree(node: ActorTreeNode, parent = "", depth = 0): string {
   const name = node.path.slice(parent.length).replace(/^\/(?=.)/, "")
   const notes = [
     node.status === "running" ? "" : node.status,

@@ -11,6 +11,7 @@ import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connec
 import { withCluster } from "../../admin/connect/cluster.ts"
 import type { CommandTarget } from "../../admin/connect/target.ts"
 import { fetchServices, getIngressAddresses, type ServiceScope } from "../../admin/connect/select-services.ts"
+import { createStopSignal } from "../waiting.ts"
 
 export interface CaptureOptions extends DaemonOptions, ServiceScope {
   readonly write?: string
@@ -34,15 +35,14 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
   return withDaemons(options, async ({ daemons, missing }) => {
     const speakers = chosen(daemons, options.nodes)
     const address = await addressOf(target, speakers, options)
-    const stopped = new AbortController()
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
+    const signal = createStopSignal()
     const id = randomBytes(8).toString("hex")
     const file = new PcapngWriter(write)
     const problems = new Map<string, string>()
     const endMs = performance.now() + seconds * 1000
     let [packets, dropped] = [0, 0]
     let lastResponseMs = performance.now()
-    while (!stopped.signal.aborted && packets < maxPackets) {
+    while (!signal.aborted && packets < maxPackets) {
       const isLast = performance.now() >= endMs
       const refusing = new Set<string>()
       const frames: NodeFrame[] = []
@@ -65,9 +65,8 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
       file.add(frames.slice(0, maxPackets - packets))
       packets += frames.length
       if (isLast || refusing.size === speakers.length || performance.now() - lastResponseMs > responseTimeoutMs) break
-      await setTimeout(Math.max(0, Math.min(pollIntervalMs, endMs - performance.now())), undefined, {
-        signal: stopped.signal,
-      }).catch(() => undefined)
+      const delayMs = Math.max(0, Math.min(pollIntervalMs, endMs - performance.now()))
+      await setTimeout(delayMs, undefined, { signal }).catch(() => undefined)
     }
     const lost = dropped === 0 ? "" : `, and ${dropped} more were dropped`
     printError(`${Math.min(packets, maxPackets)} packets from ${speakers.length - problems.size} nodes${lost}`)

@@ -14,11 +14,10 @@ import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
-import type { MigrationFinding } from "../migrate/finding.ts"
+import { type MigrationFinding, formatFindingSection } from "../migrate/finding.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { wrapText } from "../../admin/table.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface CheckOptions extends ClusterOptions {
@@ -52,7 +51,7 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const [version, lists, denied] = await Promise.all([
       cluster.request({ verb: "get", path: "/version", resource: "version" }),
-      Promise.all(wanted.map((one) => listCollection(cluster, one))),
+      Promise.all(wanted.map((collection) => listCollection(cluster, collection))),
       Promise.all(created.map(([group, resource]) => isDenied(cluster, group, resource))),
     ])
     if (!version.ok) throw new UserError(version.error.message)
@@ -90,21 +89,11 @@ async function isDenied(cluster: Cluster, group: string, resource: string): Prom
   return answer.ok && getObjectAt(answer.value, "status")["allowed"] === false
 }
 
-export function describeFindings(findings: readonly MigrationFinding[], width = 80): string {
-  const first = findings.filter(({ impact }) => impact === "first")
-  const others = findings.filter(({ impact }) => impact !== "first")
-  const part = (title: string, all: readonly MigrationFinding[]) =>
-    all.length === 0
-      ? []
-      : [
-          "",
-          title,
-          ...all.flatMap(({ subject, text, command }) => [
-            ...wrapText(`${subject}: ${text}`, width, "  ", "    "),
-            ...(command === undefined ? [] : [`      ${command}`]),
-          ]),
-        ]
+/** Formats the result of `troupe check --pre`. */
+export function describeFindings(findings: readonly MigrationFinding[]): string {
+  const { first = [], others = [] } = Object.groupBy(findings, ({ impact }) => (impact === "first" ? impact : "others"))
   const verdict =
     first.length === 0 ? "Troupe would work in this cluster" : "Troupe would not work in this cluster as it is"
-  return [verdict, ...part("DO THIS FIRST", first), ...part("GOOD TO KNOW", others)].join("\n")
+  const sections = [formatFindingSection("DO THIS FIRST", first), formatFindingSection("GOOD TO KNOW", others)]
+  return [verdict, ...sections.flat()].join("\n")
 }

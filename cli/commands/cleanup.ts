@@ -10,7 +10,7 @@ import {
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { listCollection } from "../../admin/manifests/cluster.ts"
+import { listCollectionOrThrow } from "../../admin/manifests/cluster.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { printError, print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
@@ -67,11 +67,7 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     apiVersion: "coordination.k8s.io/v1",
     fieldSelector: `metadata.name=${leaseName}`,
   }
-  const all = async (collection: Collection): Promise<readonly JsonObject[]> => {
-    const found = await listCollection(cluster, collection)
-    if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
-    return found.objects
-  }
+  const all = (collection: Collection) => listCollectionOrThrow(cluster, collection)
   const held = await all(leases)
   const holder = held.find(isHeld)
   if (holder !== undefined)

@@ -30,6 +30,7 @@ import { listCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
+import { exitCode } from "../../common/exit-code.ts"
 
 export interface CollectOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -84,7 +85,7 @@ export async function runCollectCommand(options: CollectOptions): Promise<number
     errors.length === 0 ? "" : `; ${pluralize(errors.length, "item")} could not be collected, see errors.txt in it`
   const size = `${(bytes / 1024 / 1024).toFixed(1)} MiB before compression`
   printError(`${toStdout ? "the archive" : file}: ${files} files, ${size}${gaps}`)
-  return 0
+  return exitCode.ok
 }
 
 /** Removes an incomplete archive. */
@@ -110,11 +111,8 @@ async function collectAll(
     file,
     objects: objects.map((object) => redactObject(object, noting(collecting))),
   }))
-  await add(
-    collecting,
-    "about.json",
-    describeCollection(collecting, options, connection, version?.ok ? version.value : undefined, now),
-  )
+  const about = describeCollection(collecting, options, connection, version?.ok ? version.value : undefined, now)
+  await add(collecting, "about.json", about)
   for (const { file, objects } of redacted) await addObjects(collecting, file, objects)
   const all = lists.flatMap(({ objects }) => objects)
   if (all.length > 0) await addExplanations(collecting, all)
@@ -157,22 +155,18 @@ function describeCollection(
   kubernetes: unknown,
   now: Date,
 ): string {
-  const { socket = [], ...flags } = options
-  return `${JSON.stringify(
-    {
-      troupe: pkg.version,
-      node: process.version,
-      platform: `${process.platform}-${process.arch}`,
-      collected: now.toISOString(),
-      namespace,
-      options: { ...flags, ...(socket.length > 0 && { socket }) },
-      server: cluster?.server.replace(/\/\/[^/@]*@/, "//"),
-      context: cluster?.context,
-      kubernetes,
-    },
-    null,
-    2,
-  )}\n`
+  const about = {
+    troupe: pkg.version,
+    node: process.version,
+    platform: `${process.platform}-${process.arch}`,
+    collected: now.toISOString(),
+    namespace,
+    options,
+    server: cluster?.server.replace(/\/\/[^/@]*@/, "//"),
+    context: cluster?.context,
+    kubernetes,
+  }
+  return `${JSON.stringify(about, null, 2)}\n`
 }
 
 interface ObjectsOfFile {
@@ -286,7 +280,7 @@ async function addLocal(collecting: CollectContext): Promise<void> {
 }
 
 async function clusterOf(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
-  const cluster = await loadCluster(omitUndefined({ kubeconfig, context: context || undefined }))
+  const cluster = await loadCluster(omitUndefined({ kubeconfig, context }))
   // Without a cluster, only --socket and --local give something to collect.
   if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
   return cluster

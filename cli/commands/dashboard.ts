@@ -3,6 +3,7 @@ import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import { createStopSignal } from "../waiting.ts"
 
 export interface DashboardOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -18,12 +19,7 @@ export async function runDashboardCommand(options: DashboardOptions): Promise<nu
   const port = Number(options.port)
   if (!Number.isInteger(port) || port < 0 || port > 65_535)
     throw new UserError(`--port ${options.port}: expected a port from 0 to 65535`)
-  const stopped = new AbortController()
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
-  await runDashboard(
-    { ...options, port },
-    (address) => print(`${address}\nOpen this URL in a browser. Press Ctrl-C to stop.`),
-    stopped.signal,
-  )
+  const printUrl = (url: string) => print(`${url}\nOpen this URL in a browser. Press Ctrl-C to stop.`)
+  await runDashboard({ ...options, port }, printUrl, createStopSignal())
   return exitCode.ok
 }

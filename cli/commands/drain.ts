@@ -11,6 +11,7 @@ import { describeDrain } from "../../admin/status/drain.ts"
 import { parseTimeoutMs, type WaitOptions } from "../waiting.ts"
 import { taintForDrain } from "./drain-taint.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 
 export interface DrainOptions extends DaemonOptions, WaitOptions {
   readonly undo?: boolean
@@ -30,7 +31,7 @@ export async function runDrainCommand(named: string | undefined, options: DrainO
   if (named !== undefined && options.node !== undefined && named !== options.node)
     throw new UserError(`The argument ${named} conflicts with --node ${options.node}. Name only one node.`)
   const node = named ?? options.node
-  return withDaemons({ ...options, ...(node !== undefined && { node }) }, async ({ daemons, missing }) => {
+  return withDaemons(omitUndefined({ ...options, node }), async ({ daemons, missing }) => {
     const [silent] = missing
     if (silent !== undefined && node !== undefined) throw new UserError(silent)
     if (options.status === true && node === undefined) return statusOfAll(daemons, missing, options.output)
@@ -88,12 +89,10 @@ async function applyAction(
   if (action === "status" || typeof at === "string") return requestDrain(at, action, force)
   if (!("connect" in at)) throw new UserError("Draining needs a cluster, or --socket with the speaker's debug socket.")
   const before = await requestDrain(at, "status", false)
-  const isOnlyCandidate = before.services.filter(
-    ({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced",
-  )
-  if (action === "drain" && isOnlyCandidate.length > 0 && !force) {
-    const names = isOnlyCandidate.slice(0, 5).map(({ service }) => service)
-    const more = isOnlyCandidate.length > names.length ? ` and ${isOnlyCandidate.length - names.length} more` : ""
+  const stranded = before.services.filter(({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced")
+  if (action === "drain" && stranded.length > 0 && !force) {
+    const names = stranded.slice(0, 5).map(({ service }) => service)
+    const more = stranded.length > names.length ? ` and ${stranded.length - names.length} more` : ""
     throw new UserError(`No other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`)
   }
   await withCluster(options, (cluster) => taintForDrain(cluster, name, action === "drain"))

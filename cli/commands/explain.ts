@@ -61,20 +61,16 @@ async function explainOne(
   const responses = await querySpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const statuses = responses.flatMap((one) => ("status" in one ? [one.status] : []))
-  const reported = collectLiveState(statuses)
-  const explanation = explainService(
-    objects,
-    key,
-    omitUndefined({ installNamespace, loadBalancerClass, live: reported }),
-  )
+  const live = collectLiveState(statuses)
+  const explanation = explainService(objects, key, omitUndefined({ installNamespace, loadBalancerClass, live }))
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
-  const live = responses.map((one) => ("status" in one ? liveOf(one.status, key) : one))
+  const reports = responses.map((one) => ("status" in one ? liveOf(one.status, key) : one))
   const problem = problemWith(key, { objects, installNamespace, loadBalancerClass, statuses })
   return omitUndefined({
     problem,
     ...explanation,
     notes: [...warnings, ...explanation.notes],
-    live: live.length > 0 ? live : undefined,
+    live: reports.length > 0 ? reports : undefined,
   })
 }
 
@@ -143,18 +139,8 @@ type FullExplanation = ServiceExplanation & {
 
 /** Formats the explanation of one Service as text. */
 export function describeExplanation(explanation: FullExplanation): string {
-  const {
-    problem,
-    service,
-    addresses,
-    pool,
-    request,
-    allocation,
-    sharesWith,
-    announcements,
-    notes,
-    live = [],
-  } = explanation
+  const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
+  const { live = [] } = explanation
   const has = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
   const lines = [
     ...(problem === undefined ? [] : [problem, `For the fix, run: troupe diagnose service ${service}`, ""]),

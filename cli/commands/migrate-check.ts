@@ -14,12 +14,11 @@ import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
 import { type MigrationCheck, checkMigration } from "../migrate/check.ts"
-import { type MigrationImpact, migrationImpacts } from "../migrate/finding.ts"
+import { type MigrationImpact, migrationImpacts, formatFindingSection } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { wrapText } from "../../admin/table.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
 export interface MigrateCheckOptions extends ClusterOptions {
@@ -74,31 +73,24 @@ const titles: Readonly<Record<MigrationImpact, string>> = {
   same: "THE SAME",
 }
 
-export function describeMigration({ installed, findings, ready, next }: MigrationCheck, width = 80): string {
-  const lines = [describeInstallation(installed)]
-  for (const impact of migrationImpacts) {
-    const all = findings.filter((one) => one.impact === impact)
-    if (all.length === 0) continue
-    lines.push("", titles[impact])
-    for (const { subject, text, command } of all) {
-      lines.push(...wrapText(`${subject}: ${text}`, width, "  ", "    "))
-      if (command !== undefined) lines.push(`      ${command}`)
-    }
-  }
-  lines.push(
+/** Formats the result of `troupe migrate check`. */
+export function describeMigration({ installed, findings, ready, next }: MigrationCheck): string {
+  const byImpact = Object.groupBy(findings, ({ impact }) => impact)
+  return [
+    describeInstallation(installed),
+    ...migrationImpacts.flatMap((impact) => formatFindingSection(titles[impact], byImpact[impact] ?? [])),
     "",
     ready
       ? "Nothing was changed. The next command:"
       : "Nothing was changed. After you have resolved the findings above:",
     next.replace(/^/gm, "  "),
-  )
-  return lines.join("\n")
+  ].join("\n")
 }
 
 function describeInstallation(installed: MigrationCheck["installed"]): string {
   if (installed === undefined) return "There is no MetalLB in this cluster."
   const { version, namespace, by, bgp, isTroupe } = installed
-  if (isTroupe) return `Troupe ${version} runs already, in ${namespace}.`
+  if (isTroupe) return `Troupe ${version} is already running in ${namespace}.`
   const installMethods = { chart: "its chart without Helm", operator: "its operator", manifests: "manifests" } as const
   const method = typeof by === "object" ? `Helm release ${by.release}` : installMethods[by]
   return `MetalLB ${version} in ${namespace}, installed by ${method}, BGP by ${bgp === "native" ? "the speakers" : bgp}`

@@ -3,7 +3,7 @@ import { sessionStateCollection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchBgpRoutes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { listCollection } from "../../admin/manifests/cluster.ts"
+import { listCollectionOrThrow } from "../../admin/manifests/cluster.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type DaemonOptions, selectsAllDaemons, withDaemons } from "../../admin/connect/daemons.ts"
@@ -103,10 +103,8 @@ export async function runStatusCommand(options: StatusOptions): Promise<number> 
   const { statuses, checks, scope } = await read(options)
   const summary = summarizeChecks(checks)
   if (isStructuredOutput(options.output)) {
-    printStructured(
-      options.output,
-      statuses.map((status) => ({ ...status, services: [] })),
-    )
+    const withoutServices = statuses.map((status) => ({ ...status, services: [] }))
+    printStructured(options.output, withoutServices)
     if (summary.state !== "works") printError(describeSummary(summary, scope))
   } else {
     const details =
@@ -212,9 +210,7 @@ function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions)
   if (options.routes === true)
     throw new UserError("--routes cannot be combined with --objects, because only the speakers know the routes")
   return withCluster(options, async (cluster) => {
-    const listed = await listCollection(cluster, sessionStateCollection(namespace))
-    if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
-    const states = listed.objects
+    const states = (await listCollectionOrThrow(cluster, sessionStateCollection(namespace)))
       .map(parseSessionState)
       .filter((state) => (peer ?? state.peerName) === state.peerName && (node ?? state.node) === state.node)
     if (peer !== undefined && states.length === 0)

@@ -1,6 +1,7 @@
 import { runTop, type TopOptions } from "../../ui/terminal/run.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
+import { createStopSignal } from "../waiting.ts"
 
 /**
  * Runs `troupe top` and returns the exit code.
@@ -9,8 +10,6 @@ import { exitCode } from "../../common/exit-code.ts"
 export async function runTopCommand(options: TopOptions): Promise<number> {
   if (!process.stdin.isTTY || !process.stdout.isTTY)
     throw new UserError("This command needs a terminal. In scripts, use `troupe get` or `troupe status`.")
-  const stopped = new AbortController()
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
-  await runTop(options, stopped.signal)
+  await runTop(options, createStopSignal())
   return exitCode.ok
 }

@@ -10,34 +10,7 @@ const retryMs = 2_000
 /** How long history entries are buffered, so that those of different nodes can be sorted. */
 const gatherMs = 200
 
-interface Following {
-  /** Names to filter by. */
-  readonly subjects: readonly string[]
-  /** Called with new entries. */
-  readonly onEntries: (responses: HistoryResponse) => void
-  /** Called with an error. Returns true to retry. */
-  readonly onError: (error: string) => boolean
-  readonly stopped?: AbortSignal
-}
-
-/** Long-polls one daemon's history. */
-export async function followDaemonHistory({ daemon, history }: HistoryResponse, on: Following): Promise<void> {
-  let after = history.next
-  const isOver = () => on.stopped?.aborted === true
-  while (!isOver()) {
-    const answer = await tryFetchHistory(daemon, { subjects: on.subjects, after, waitSeconds })
-    if (isOver()) return
-    if (typeof answer === "string") {
-      if (!on.onError(answer)) return
-      await new Promise((resolve) => setTimeout(resolve, retryMs))
-      continue
-    }
-    after = answer.history.next
-    if (answer.history.entries.length > 0) on.onEntries(answer)
-  }
-}
-
-/** Prints new entries of these daemons until the process ends. */
+/** Long-polls the histories of these daemons, and prints new entries until the process ends. */
 export async function printNewEntries(
   responses: readonly HistoryResponse[],
   subjects: readonly string[],
@@ -50,22 +23,23 @@ export async function printNewEntries(
     if (isStructuredOutput(output)) for (const entry of entries) printStreamItem(output, entry)
     else print(formatEntries(entries))
   }
-  const silent = new Set<string>()
-  await Promise.all(
-    responses.map((one) =>
-      followDaemonHistory(one, {
-        subjects,
-        onEntries(more) {
-          silent.delete(one.daemon.name)
-          if (gathered.length === 0) setTimeout(show, gatherMs)
-          gathered.push(more)
-        },
-        onError(error) {
-          if (!silent.has(one.daemon.name)) printError(`troupe: ${error}. Retrying.`)
-          silent.add(one.daemon.name)
-          return true
-        },
-      }),
-    ),
-  )
+  async function follow({ daemon, history }: HistoryResponse): Promise<never> {
+    let after = history.next
+    let isErrorReported = false
+    for (;;) {
+      const response = await tryFetchHistory(daemon, { subjects, after, waitSeconds })
+      if (typeof response === "string") {
+        if (!isErrorReported) printError(`troupe: ${response}. Retrying.`)
+        isErrorReported = true
+        await new Promise((resolve) => setTimeout(resolve, retryMs))
+        continue
+      }
+      after = response.history.next
+      if (response.history.entries.length === 0) continue
+      isErrorReported = false
+      if (gathered.length === 0) setTimeout(show, gatherMs)
+      gathered.push(response)
+    }
+  }
+  await Promise.all(responses.map(follow))
 }

@@ -4,6 +4,7 @@ import { type RecordedDecisionInput, isRecordedDecisionInput } from "../../actor
 import type { History } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
+import { parseJson } from "../../kubernetes/client/json.ts"
 
 /** The history of one process. */
 export interface HistoryRecording {
@@ -23,7 +24,7 @@ export function readRecording(file: string): HistoryRecording {
     throw new UserError(`${file} cannot be read: ${describeSystemError(thrown)}`)
   }
   // Rotated files repeat entries, so concatenated files contain duplicates.
-  const values = [...new Set(text.split("\n"))].map(parsed)
+  const values = [...new Set(text.split("\n"))].map(parseJson)
   const [whole] = values as readonly (Partial<History> | undefined)[]
   const entries = parseRecordedEntries(Array.isArray(whole?.entries) ? whole.entries : values)
   if (entries.length === 0) throw new UserError(`${file} contains no history entries`)
@@ -33,11 +34,3 @@ export function readRecording(file: string): HistoryRecording {
 /** Keeps the values that are valid entries or recorded inputs. */
 export const parseRecordedEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
   values.flatMap((value) => (isRecordedDecisionInput(value) ? value : (parseHistoryEntry(value) ?? [])))
-
-function parsed(line: string): unknown {
-  try {
-    return JSON.parse(line)
-  } catch {
-    return undefined
-  }
-}

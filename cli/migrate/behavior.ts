@@ -42,12 +42,9 @@ export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<Migra
   const settingsAfter = speaker.after ?? speaker.before
   const before = announcements(input, speaker.before, ignoredLabel)
   const after = announcements(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
-  for (const { isApplicable: applies, impact, kind, names, text } of behaviorChanges(
-    input,
-    before,
-    ignoredLabel && !ignoresExcludeLabel(settingsAfter),
-  ))
-    if (applies && names.length > 0) yield createMigrationFinding(impact, `${kind} ${names.join(", ")}`, text)
+  const startsExcluding = ignoredLabel && !ignoresExcludeLabel(settingsAfter)
+  for (const { isApplicable, impact, kind, names, text } of behaviorChanges(input, before, startsExcluding))
+    if (isApplicable && names.length > 0) yield createMigrationFinding(impact, `${kind} ${names.join(", ")}`, text)
   for (const service of before.keys())
     if (!after.has(service)) yield createMigrationFinding("lost", `Service ${service}`, "No node would announce it.")
 }

@@ -27,7 +27,9 @@ export function migrateConfigMap(text: string, onlyData: boolean): Result<Config
     const { config, namespace } = onlyData ? { config: text, namespace: "" } : configOf(text)
     const installNamespace = namespace || "metallb-system"
     const names = new NameSanitizer()
-    const section = new LegacyConfigSection(valueOf(config, "the configuration", "failsafe"), "")
+    // Errors must not quote the source, because it may contain a password.
+    const document = parseDocument(config, { prettyErrors: false, merge: true, schema: "failsafe" })
+    const section = new LegacyConfigSection(valueIn(document, "the configuration"), "")
     const resources = convertToResources(section, installNamespace, names)
     const unknown = section.unread()
     if (resources.length === 0) {
@@ -80,10 +82,6 @@ function valuesOf(text: string): readonly unknown[] {
     return isObject(value) && value["kind"] === "List" ? asArray(value["items"]) : [value]
   })
 }
-
-/** Parses YAML without source excerpts in errors, because they may contain a password. */
-const valueOf = (text: string, subject: string, schema: "failsafe"): unknown =>
-  valueIn(parseDocument(text, { prettyErrors: false, merge: true, schema }), subject)
 
 function valueIn(document: Document, subject: string): unknown {
   const [syntaxError] = document.errors

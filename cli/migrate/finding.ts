@@ -1,4 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
+import { wrapText } from "../../admin/table.ts"
 
 /**
  * The categories of findings, in output order. `first` requires an action before the migration, and `unknown` could not
@@ -26,3 +27,12 @@ export const createMigrationFinding = (
   text: string,
   command?: string,
 ): MigrationFinding => omitUndefined({ impact, subject, text, command })
+
+/** Formats an empty line, the title and the findings, wrapped at 80 columns. Returns no lines if there are no findings. */
+export function formatFindingSection(title: string, findings: readonly MigrationFinding[]): readonly string[] {
+  const lines = findings.flatMap(({ subject, text, command }) => [
+    ...wrapText(`${subject}: ${text}`, 80, "  ", "    "),
+    ...(command === undefined ? [] : [`      ${command}`]),
+  ])
+  return lines.length === 0 ? [] : ["", title, ...lines]
+}

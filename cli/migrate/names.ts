@@ -1,6 +1,4 @@
-import { ConversionError, type LegacyConfigSection } from "./read.ts"
-
-type Named = "IpAddressPool" | "BFDProfile"
+import { ConversionError } from "./read.ts"
 
 /** Converts names of the old format to valid Kubernetes names. */
 export class NameSanitizer {
@@ -11,7 +9,7 @@ export class NameSanitizer {
    * Converts a name as MetalLB's converter does.
    * @throws {ConversionError} if the name contains no letter.
    */
-  fixed(kind: Named, name: string): string {
+  sanitize(kind: "IpAddressPool" | "BFDProfile", name: string): string {
     if (/^[a-z][-a-z0-9]{0,61}[a-z0-9]$/.test(name)) return name
     const plain = name.slice(0, 63).toLowerCase().replaceAll("_", "-")
     const start = plain.search(/[a-z]/)
@@ -20,9 +18,5 @@ export class NameSanitizer {
     const message = `Changing ${kind} name from: ${name} to: ${result}`
     if (result !== name && !this.changes.includes(message)) this.changes.push(message)
     return result
-  }
-
-  of(kind: Named, section: LegacyConfigSection): string {
-    return this.fixed(kind, section.text("name"))
   }
 }

@@ -3,6 +3,7 @@ import { quoteGoString } from "../../config/go-text.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import type { NameSanitizer } from "./names.ts"
 import { ConversionError, type LegacyConfigSection } from "./read.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
  * Converts the old configuration to resources, in the order of MetalLB's converter.
@@ -17,59 +18,49 @@ export function convertToResources(
     apiVersion: `metallb.io/${version}`,
     kind,
     metadata: { name, namespace },
-    spec: present(spec),
+    spec: omitUndefined<JsonObject>(spec),
     status: kind === "IPAddressPool" ? { assignedIPv4: 0, assignedIPv6: 0, availableIPv4: 0, availableIPv6: 0 } : {},
   })
-  const pools = config.sections("address-pools").map((pool) => ({ pool, name: names.of("IpAddressPool", pool) }))
-  const profiles = config
-    .sections("bfd-profiles")
-    .map((profile) => ({ profile, name: names.of("BFDProfile", profile) }))
-  const bgp = pools.flatMap(({ pool, name }) => {
+  const readNamed = (key: string, kind: "IpAddressPool" | "BFDProfile") =>
+    config.sections(key).map((section) => [names.sanitize(kind, section.text("name")), section] as const)
+  const pools = readNamed("address-pools", "IpAddressPool")
+  const profiles = readNamed("bfd-profiles", "BFDProfile")
+  const bgp = pools.flatMap(([name, pool]) => {
     const advertisements = pool.sections("bgp-advertisements").map((one) => bgpSpec(one, name))
     const none = advertisements.length === 0 && pool.text("protocol") === "bgp"
     return none ? [{ ipAddressPools: [name] }] : advertisements
   })
-  const layer2 = pools.filter(({ pool }) => pool.text("protocol") === "layer2")
+  const layer2 = pools.filter(([, pool]) => pool.text("protocol") === "layer2")
   const communities = Object.entries(config.labels("bgp-communities")).sort(([a], [b]) => (a < b ? -1 : 1))
   return [
     ...config.sections("peers").map((peer, i) => make("BGPPeer", `peer${i + 1}`, peerSpec(peer, names), "v1beta2")),
-    ...pools.map(({ pool, name }) => make("IPAddressPool", name, poolSpec(pool))),
+    ...pools.map(([name, pool]) => make("IPAddressPool", name, poolSpec(pool))),
     ...bgp.map((spec, i) => make("BGPAdvertisement", `bgpadvertisement${i + 1}`, spec)),
-    ...layer2.map(({ name }, i) => make("L2Advertisement", `l2advertisement${i + 1}`, { ipAddressPools: [name] })),
-    ...profiles.map(({ profile, name }) => make("BFDProfile", name, profileSpec(profile))),
+    ...layer2.map(([name], i) => make("L2Advertisement", `l2advertisement${i + 1}`, { ipAddressPools: [name] })),
+    ...profiles.map(([name, profile]) => make("BFDProfile", name, profileSpec(profile))),
     ...(communities.length === 0
       ? []
-      : [
-          make("Community", "communities", {
-            communities: communities.map(([name, value]) => ({ name, value })),
-          }),
-        ]),
+      : [make("Community", "communities", { communities: communities.map(([name, value]) => ({ name, value })) })]),
   ]
 }
 
-/** Removes undefined fields. */
-const present = (spec: JsonObject): JsonObject =>
-  Object.fromEntries(Object.entries(spec).filter(([, value]) => value !== undefined))
-
-const orAbsent = (text: string): string | undefined => (text === "" ? undefined : text)
-const unlessZero = (number: number | undefined): number | undefined => number || undefined
 const unlessEmpty = <T>(list: readonly T[]): readonly T[] | undefined => (list.length === 0 ? undefined : list)
 
 function peerSpec(peer: LegacyConfigSection, names: NameSanitizer): JsonObject {
   const profile = peer.text("bfd-profile")
   return {
     myASN: peer.number("my-asn") ?? 0,
-    peerASN: unlessZero(peer.number("peer-asn")),
-    peerAddress: orAbsent(peer.text("peer-address")),
-    sourceAddress: orAbsent(peer.text("source-address")),
-    peerPort: unlessZero(peer.number("peer-port")),
+    peerASN: peer.number("peer-asn") || undefined,
+    peerAddress: peer.text("peer-address") || undefined,
+    sourceAddress: peer.text("source-address") || undefined,
+    peerPort: peer.number("peer-port") || undefined,
     holdTime: holdTime(peer.text("hold-time")),
     keepaliveTime: keepaliveTime(peer.text("keepalive-time")),
-    routerID: orAbsent(peer.text("router-id")),
+    routerID: peer.text("router-id") || undefined,
     nodeSelectors: unlessEmpty(peer.sections("node-selectors").map(selector)),
-    password: orAbsent(peer.text("password")),
+    password: peer.text("password") || undefined,
     passwordSecret: {},
-    bfdProfile: profile === "" ? undefined : names.fixed("BFDProfile", profile),
+    bfdProfile: profile === "" ? undefined : names.sanitize("BFDProfile", profile),
     ebgpMultiHop: peer.flag("ebgp-multihop") || undefined,
   }
 }
@@ -97,12 +88,14 @@ function wholeSeconds(subject: string, text: string): number {
 
 function selector(section: LegacyConfigSection): JsonObject {
   const labels = section.labels("match-labels")
-  const expressions = section.sections("match-expressions").map((expression) => ({
-    key: expression.text("key"),
-    operator: expression.text("operator"),
-    ...present({ values: unlessEmpty(expression.texts("values")) }),
-  }))
-  return present({
+  const expressions = section.sections("match-expressions").map((expression) =>
+    omitUndefined<JsonObject>({
+      key: expression.text("key"),
+      operator: expression.text("operator"),
+      values: unlessEmpty(expression.texts("values")),
+    }),
+  )
+  return omitUndefined({
     matchLabels: Object.keys(labels).length === 0 ? undefined : labels,
     matchExpressions: unlessEmpty(expressions),
   })
@@ -117,7 +110,7 @@ const poolSpec = (pool: LegacyConfigSection): JsonObject => ({
 const bgpSpec = (advertisement: LegacyConfigSection, pool: string): JsonObject => ({
   aggregationLength: advertisement.number("aggregation-length"),
   aggregationLengthV6: advertisement.number("aggregation-length-v6"),
-  localPref: unlessZero(advertisement.number("localpref")),
+  localPref: advertisement.number("localpref") || undefined,
   communities: unlessEmpty(advertisement.texts("communities")),
   ipAddressPools: [pool],
 })

@@ -6,7 +6,7 @@ import {
 } from "../../decisions/allocation/reasons.ts"
 import { getRequestedPool } from "../../decisions/allocation/request.ts"
 import { quoteText } from "../../common/plain-text.ts"
-import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
 import { failedCheck, passedCheck } from "../checks.ts"
@@ -23,12 +23,8 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
     return addresses.map((address) => checkOwner(input, address))
   if (allocation.kind === "no-valid-pools") return [failedCheck({}, noValidPools(input, allocation.errors))]
   const { decision, reasons } = allocation.verdict
-  return [
-    failedCheck(
-      {},
-      decision.state === "assigned" ? notWritten(input, decision.ingress) : explainUnassigned(input, reasons),
-    ),
-  ]
+  if (decision.state === "assigned") return [failedCheck({}, notWritten(input, decision.ingress))]
+  return [failedCheck({}, explainUnassigned(input, reasons))]
 }
 
 /** Checks whether the address belongs to a node. Such an address works only while that node announces the Service. */
@@ -98,8 +94,6 @@ function notWritten({ installNamespace, controller }: DiagnosisInput, wanted: re
   }
 }
 
-type Explanation = Omit<DiagnosisFinding, "effect" | "measured">
-
 function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationReason[]): DiagnosisFinding {
   const last = reasons.findLast(({ kind }) => kind !== "pool-skipped")
   const explanation = last === undefined ? undefined : explainReason(input, last, reasons)
@@ -122,7 +116,7 @@ function explainReason(
   input: DiagnosisInput,
   last: AllocationReason,
   reasons: readonly AllocationReason[],
-): Explanation | undefined {
+): CauseExplanation | undefined {
   const { installNamespace, service } = input
   switch (last.kind) {
     case "no-pools":
@@ -177,14 +171,14 @@ function explainReason(
   }
 }
 
-const invalid = ({ service }: DiagnosisInput): Explanation => ({
+const invalid = ({ service }: DiagnosisInput): CauseExplanation => ({
   cause: "request-invalid",
   reasons: "its address request is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
 /** Explains why a requested address or pool was refused. */
-function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation {
+function refused(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplanation {
   const { installNamespace, service } = input
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
@@ -287,7 +281,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): Explanation
 function exhausted(
   { installNamespace, pools, service }: DiagnosisInput,
   refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],
-): Explanation {
+): CauseExplanation {
   const lacking = refusals.map(({ pool, wanted }) => {
     const blocks = pools.find(({ name }) => name === pool)?.blocks
     const families = wanted.filter((family) => blocks?.every((block) => block.family !== family))
@@ -315,7 +309,7 @@ function exhausted(
 }
 
 /** Explains why no pool assigned an address automatically. */
-function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): Explanation {
+function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): CauseExplanation {
   const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
   const full = skipped.flatMap(({ reasons }) =>
     reasons !== "auto-assign-off" && reasons.kind === "pool-exhausted" ? [reasons] : [],

@@ -12,13 +12,10 @@ import { explainSessionDownCondition, explainSessionsDown } from "./sessions.ts"
 /** Checks that a node announces the Service. Layer 2 and BGP must both work, because they serve different clients. */
 export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const { layer2, bgp, verdicts } = input.announced
-  if (layer2 === undefined && bgp.length === 0)
-    return [
-      failedCheck(
-        {},
-        { ...explainUnannounced(input), effect: describeUnreachableAddresses(listServiceAddresses(input)) },
-      ),
-    ]
+  if (layer2 === undefined && bgp.length === 0) {
+    const effect = describeUnreachableAddresses(listServiceAddresses(input))
+    return [failedCheck({}, { ...explainUnannounced(input), effect })]
+  }
   const byBgp = bgp.length === 0 ? [] : [checkSessions(input, plan)]
   if (layer2 === undefined) {
     const missing = explainMissingInterface(input)

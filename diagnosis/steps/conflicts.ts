@@ -1,4 +1,4 @@
-import type { DiagnosisFinding } from "../diagnosis.ts"
+import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedReply } from "../observations.ts"
@@ -6,8 +6,6 @@ import { getObservation } from "../checks.ts"
 import { listNodeInterfaces } from "../subnets.ts"
 import { formatList, formatSysctlName, deduplicate } from "../text.ts"
 import type { ResolutionAttempt } from "./unanswered.ts"
-
-type Conflict = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** Finds a host other than the announcing node that answers ARP or NDP for the address. */
 export function findAddressConflict(
@@ -31,7 +29,7 @@ export function findAddressConflict(
   }
 }
 
-function otherHost(input: DiagnosisInput, address: string, mac: string): Conflict {
+function otherHost(input: DiagnosisInput, address: string, mac: string): CauseExplanation {
   const neighbours = input.speakers.flatMap((node) => getObservation(input, node, "interfaces")?.neighbours ?? [])
   const addresses = deduplicate(
     neighbours.flatMap((one) => (one.mac === mac && one.address !== address ? one.address : [])),
@@ -52,7 +50,7 @@ function otherHost(input: DiagnosisInput, address: string, mac: string): Conflic
   }
 }
 
-function otherNode(input: DiagnosisInput, address: string, other: string, leader: string): Conflict {
+function otherNode(input: DiagnosisInput, address: string, other: string, leader: string): CauseExplanation {
   const interfaces = listNodeInterfaces(input, other)
   const isIpv4 = !address.includes(":")
   const answersAll = isIpv4 && interfaces.some(({ arpIgnore, canAnnounce }) => canAnnounce && arpIgnore === 0)

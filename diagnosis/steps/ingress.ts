@@ -1,5 +1,5 @@
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
-import type { DiagnosisFinding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
+import type { CauseExplanation, DiagnosisFinding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { PortObservation, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
@@ -68,14 +68,8 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    if (probers.length === 0)
-      return [
-        untestableCheck(
-          subject,
-          "traffic to each node (no second node on its segment)",
-          `no other node can probe ${node} directly`,
-        ),
-      ]
+    const untestable = "traffic to each node (no second node on its segment)"
+    if (probers.length === 0) return [untestableCheck(subject, untestable, `no other node can probe ${node} directly`)]
     return probers.flatMap((from) => {
       const probes = getObservation(input, from, probeName)?.filter((one) => one.address === address)
       if (probes === undefined) return notProbedCheck(input, from, probeName, subject)
@@ -91,14 +85,10 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
       ...(leader === undefined || !usesProtocol(input, address, "layer2")
         ? []
         : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
-      ...(usesProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) =>
-        checkNode(
-          "next-hop",
-          node,
-          address,
-          prober === undefined || isProbeInapplicable(input, prober, "nextHop") ? [] : [prober],
-        ),
-      ),
+      ...(usesProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
+        const canProbe = prober !== undefined && !isProbeInapplicable(input, prober, "nextHop")
+        return checkNode("next-hop", node, address, canProbe ? [prober] : [])
+      }),
     ]
   })
   const routed = collectRouterProbes(input, plan).flatMap(({ address, peer, probes }) =>
@@ -143,15 +133,13 @@ function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Diagnosis
     fix: [],
   }
   const slices = `kubectl -n ${namespace} get endpointslices -l kubernetes.io/service-name=${service}`
-  if (
-    !input.backedPorts.some(
-      (one) => one.protocol === protocol && one.port === port && one.isIpv6 === address.includes(":"),
-    )
-  )
+  const isIpv6 = address.includes(":")
+  const backedPorts = input.backedPorts.filter((backed) => backed.isIpv6 === isIpv6)
+  if (!backedPorts.some((backed) => backed.protocol === protocol && backed.port === port))
     return {
       ...common,
       cause: "port-has-no-endpoints",
-      reasons: `${name} has no ${address.includes(":") ? "IPv6" : "IPv4"} endpoints`,
+      reasons: `${name} has no ${isIpv6 ? "IPv6" : "IPv4"} endpoints`,
       fix: [
         {
           text: "Compare the name, protocol and targetPort of the Service port with the ports and addresses of the Pods",
@@ -204,9 +192,10 @@ function findSegmentProblem(
   input: DiagnosisInput,
   { name: node, probes }: Path,
   probe: Probe,
-): Omit<DiagnosisFinding, "effect" | "measured"> | undefined {
+): CauseExplanation | undefined {
   const { address, mac, source = "" } = probe
-  const nameOf = (one: string) => listNodeInterfaces(input, node).find((link) => link.mac === one)?.name ?? one
+  const nameOf = (linkMac: string) =>
+    listNodeInterfaces(input, node).find((link) => link.mac === linkMac)?.name ?? linkMac
   const working = deduplicate(
     probes
       .filter((one) => one.port === probe.port && one.mac !== mac && one.outcome === "accepted")

@@ -1,12 +1,10 @@
 import { ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import type { DiagnosisFinding } from "../diagnosis.ts"
+import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedInterface } from "../observations.ts"
-import { findAttachedInterfaces, listNodeInterfaces, findSubnet } from "../subnets.ts"
+import { findAttachedInterfaces, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
 import { formatList, describeUnreachableAddresses } from "../text.ts"
-
-type InterfaceProblem = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** Finds a reason in the announcing node's own interfaces why clients cannot resolve the address. */
 export function findInterfaceProblem(
@@ -18,11 +16,8 @@ export function findInterfaceProblem(
   return found && { ...found, effect: describeUnreachableAddresses([address]), measured: found.reasons }
 }
 
-function broadcastAddress(input: DiagnosisInput, node: string, address: string): InterfaceProblem | undefined {
-  const subnet = findSubnet(
-    address,
-    findAttachedInterfaces(input, node, address).flatMap(({ addresses }) => addresses),
-  )
+function broadcastAddress(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
+  const subnet = findAttachedSubnet(input, node, address)
   if (subnet?.family !== "ipv4" || subnet.length > 30 || ipFromNumber(getPrefixBounds(subnet).last, "ipv4") !== address)
     return undefined
   return {
@@ -37,7 +32,7 @@ function broadcastAddress(input: DiagnosisInput, node: string, address: string):
   }
 }
 
-function unusableInterface(input: DiagnosisInput, node: string, address: string): InterfaceProblem | undefined {
+function unusableInterface(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
   const canAnswer = ({ canAnnounce, restriction }: ObservedInterface) =>
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
@@ -90,7 +85,7 @@ export const describeMissingInterface = (
   { installNamespace }: DiagnosisInput,
   node: string,
   names: readonly string[],
-): InterfaceProblem => ({
+): CauseExplanation => ({
   cause: "interface-missing",
   reasons: `the elected node ${node} has no usable interface ${formatList(names)}`,
   evidence: ["The interface does not exist, or the speaker's configuration excludes it."],

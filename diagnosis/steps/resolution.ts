@@ -5,7 +5,7 @@ import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
 import { failedCheck, notProbedCheck, passedCheck, getObservation, unknownCheck, untestableCheck } from "../checks.ts"
-import { findAttachedInterfaces, listNodeInterfaces, findSubnet } from "../subnets.ts"
+import { findAttachedInterfaces, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, deduplicate, usesProtocol } from "../text.ts"
 import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
@@ -105,10 +105,7 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
 /** Checks an address that only BGP announces. Hosts in its subnet resolve it directly, and never use the BGP route. */
 function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): readonly ServiceCheck[] {
   const { address, node } = resolution
-  const subnet = findSubnet(
-    address,
-    findAttachedInterfaces(input, node, address).flatMap(({ addresses }) => addresses),
-  )?.text
+  const subnet = findAttachedSubnet(input, node, address)?.text
   if (subnet === undefined) return [notProbedCheck(input, node, "interfaces", { address })]
   if (input.client !== undefined && findSubnet(input.client, [subnet]) === undefined) return []
   const protocol = getNeighborProtocol(address)

@@ -17,6 +17,7 @@ import { findLeaderAddress, selectProbeLinks } from "../segments.ts"
 
 /** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
+/** A reply of the announcing node counts only within this time after the request. */
 const promptMs = 20
 const replyTimeoutMs = 400
 
@@ -40,18 +41,18 @@ async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly Res
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>
       selectProbeLinks(address, context.links, leader).map(
-        async (link): Promise<ProbeResult<ResolutionObservation>> => {
+        async (link): Promise<ProbeResult<ResolutionObservation[]>> => {
           const opened = openNeighborResolver(link, getIpFamily(address), context)
           if (!opened.ok) return toProbeSystemError(opened.error)
           try {
-            return toProbeSuccess(await probeLink(link, address, opened.value, context))
+            return toProbeSuccess([await probeLink(link, address, opened.value, context)])
           } finally {
             opened.value.close()
           }
         },
       ),
     )
-  return combineProbeResults(await Promise.all(probes))
+  return combineProbeResults(probes)
 }
 
 async function probeLink(

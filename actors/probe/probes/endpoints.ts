@@ -16,20 +16,17 @@ export async function probeEndpoints({
   environment,
   subject,
 }: ProbeContext): Promise<ProbeResult<EndpointsObservation>> {
-  const { endpoints, omittedEndpoints: omitted } = subject
+  const { endpoints, omittedEndpoints } = subject
   if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
     return toProbeFailure("not-applicable", "the Service has no TCP port")
   const running = endpoints.map(async (endpoint): Promise<ObservedEndpoint> => {
     const first = await connect(environment, endpoint)
     if (first.outcome !== "silent") return { ...endpoint, ...first }
     const second = await connect(environment, endpoint)
-    return {
-      ...endpoint,
-      ...second,
-      ...(second.outcome === "silent" && { afterMs: roundMs(first.afterMs + second.afterMs) }),
-    }
+    const afterMs = second.outcome === "silent" ? roundMs(first.afterMs + second.afterMs) : second.afterMs
+    return { ...endpoint, ...second, afterMs }
   })
-  return toProbeSuccess({ endpoints: await Promise.all(running), omitted })
+  return toProbeSuccess({ endpoints: await Promise.all(running), omitted: omittedEndpoints })
 }
 
 function connect(

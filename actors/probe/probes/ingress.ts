@@ -65,8 +65,7 @@ async function probeThrough(
     if (!("observation" in probed)) return probed
     return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
   })
-  const all = combineProbeResults(await Promise.all(probes))
-  return "observation" in all ? toProbeSuccess(all.observation.flat()) : all
+  return combineProbeResults(probes)
 }
 
 /**

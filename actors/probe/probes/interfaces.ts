@@ -7,7 +7,7 @@ import type {
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
-import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess } from "../context.ts"
+import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess, maxNeighborsRead } from "../context.ts"
 import { findSourceAddress } from "../resolver.ts"
 
 const maxInterfaces = 32
@@ -16,8 +16,6 @@ const maxInterfaces = 32
  */
 const maxAddresses = 32
 const maxNeighbours = 1_000
-/** The maximum number of neighbor entries that are read. A node with many Pods has many irrelevant ones. */
-const maxRead = 20_000
 
 /** Reads the settings and neighbor entries of the interfaces that may carry the Service's traffic. */
 export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeResult<InterfacesObservation> {
@@ -40,7 +38,7 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
     const master = links.find(({ index }) => index === link.masterIndex)?.name
     interfaces.push(omitUndefined({ ...shown(link, own), ...settings.value, restriction: link.restriction, master }))
   }
-  const neighbours = host.neighbours(maxRead)
+  const neighbours = host.neighbours(maxNeighborsRead)
   if (!neighbours.ok) return toProbeSystemError(neighbours.error)
   const names = new Map(concerned.map(({ index, name }) => [index, name]))
   const near = neighbours.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {
@@ -48,11 +46,7 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
     // NOARP entries are multicast and loopback addresses.
     return name === undefined || state === "noarp" ? [] : [{ address, interface: name, mac: formatMac(mac), state }]
   })
-  return toProbeSuccess({
-    interfaces,
-    neighbours: near.slice(0, maxNeighbours),
-    omittedNeighbours: Math.max(0, near.length - maxNeighbours),
-  })
+  return toProbeSuccess({ interfaces, neighbours: near.slice(0, maxNeighbours) })
 }
 
 const shown = ({ name, mac, loopback, up, canAnnounce, addresses }: ProbeLink, own: ReadonlySet<string>) => ({

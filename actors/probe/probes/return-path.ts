@@ -84,14 +84,7 @@ function sourcesOf(
     if (accepted?.ok !== true) return []
     const route = known.get(prefix.text)
     const returnInterface = route && names.get(route.interfaceIndex)
-    return [
-      omitUndefined({
-        prefix: prefix.text,
-        accepted: accepted.value,
-        returnInterface,
-        gateway: route?.gateway,
-      }),
-    ]
+    return [omitUndefined({ prefix: prefix.text, accepted: accepted.value, returnInterface, gateway: route?.gateway })]
   })
   return aggregateSourceRoutes(sources)
 }

@@ -12,10 +12,7 @@ const maxRouters = 16
 export async function probeRouters(context: ProbeContext): Promise<ProbeResult<readonly RouterObservation[]>> {
   const sessions = context.subject.sessions.filter(({ state }) => state === "established")
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no established BGP session")
-  const result = combineProbeResults(
-    await Promise.all(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session))),
-  )
-  return "observation" in result ? toProbeSuccess(result.observation.flat()) : result
+  return combineProbeResults(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session)))
 }
 
 async function probeRouter(
@@ -39,6 +36,5 @@ async function probeRouter(
         probed.observation.map((attempt) => ({ ...attempt, peer: session.name, router, mac: formatMac(mac) })),
       )
     })
-  const all = combineProbeResults(await Promise.all(running))
-  return "observation" in all ? toProbeSuccess(all.observation.flat()) : all
+  return combineProbeResults(running)
 }

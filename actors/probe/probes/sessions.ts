@@ -17,26 +17,17 @@ import { findAlternateSource, type AddressPair } from "../alternate-source.ts"
 const maxSessions = 16
 /** A port on which routers do not listen. */
 const closedPort = 1790
-/** The kernel's counters of segments dropped by TCP MD5, TCP-AO or TTL security. */
-const droppedSegments = /^TCP(MD5|MinTTLDrop|AO(Required|Bad|KeyNotFound))/
 
 /** Reports each BGP session, and probes the peers of those that are down. */
 export async function probeSessions(context: ProbeContext): Promise<ProbeResult<SessionsObservation>> {
   const { sessions } = context.subject
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no BGP peer")
   const shown = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
-  const dropped = [...context.host.tcpCounters()].filter(([name]) => droppedSegments.test(name))
-  return toProbeSuccess({ sessions: shown, dropped: Object.fromEntries(dropped) })
+  return toProbeSuccess({ sessions: shown })
 }
 
 async function probeSession(session: SessionReport, context: ProbeContext): Promise<ObservedSession> {
-  const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, lastNotification, transport } =
-    session
-  const path = findRouterPath(session, context)
-  const route: ObservedSession["path"] =
-    "observation" in path
-      ? omitUndefined({ interface: path.observation.link.name, gateway: path.observation.gateway })
-      : undefined
+  const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, transport } = session
   return omitUndefined({
     peer: name,
     address,
@@ -48,9 +39,7 @@ async function probeSession(session: SessionReport, context: ProbeContext): Prom
     authentication: transport.authentication,
     vrf: transport.vrf,
     lastError,
-    lastNotification,
-    path: route,
-    attempts: state === "established" ? undefined : await attempts(path, port, context),
+    attempts: state === "established" ? undefined : await attempts(findRouterPath(session, context), port, context),
   })
 }
 

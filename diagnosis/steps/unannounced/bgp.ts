@@ -1,7 +1,7 @@
 import { type BgpReason, describeBgpReason } from "../../../decisions/announcement/bgp.ts"
 import type { ExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
-import type { DiagnosisFinding } from "../../diagnosis.ts"
+import type { CauseExplanation, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { findMisplacedResource } from "../../misplaced.ts"
 import { formatList } from "../../text.ts"
@@ -27,19 +27,13 @@ export function explainNoBgp(
       measured: describeBgpReason(conflict),
       fix: [{ text: "Set the same value in both BGPAdvertisements", run: edit }],
     }
-  const ineligible = new Map(
-    [...announced.verdicts].flatMap(([node, verdict]) =>
-      listBgpReasons(verdict).flatMap((reason): [string, ExclusionReason][] =>
-        reason.rule === "node-ineligible"
-          ? [[node, reason.reason]]
-          : reason.rule === "no-local-endpoints"
-            ? [[node, "no-local-endpoint"]]
-            : reason.rule === "no-advertisement-covers-node" && advertisements.length > 0
-              ? [[node, "not-covered"]]
-              : [],
-      ),
-    ),
-  )
+  const ineligible = new Map<string, ExclusionReason>()
+  for (const [node, verdict] of announced.verdicts)
+    for (const reason of listBgpReasons(verdict))
+      if (reason.rule === "node-ineligible") ineligible.set(node, reason.reason)
+      else if (reason.rule === "no-local-endpoints") ineligible.set(node, "no-local-endpoint")
+      else if (reason.rule === "no-advertisement-covers-node" && advertisements.length > 0)
+        ineligible.set(node, "not-covered")
   const others = find("no-advertisement-selects-service")
   if (others !== undefined)
     return {
@@ -51,7 +45,7 @@ export function explainNoBgp(
   return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }
 
-function noPeer(input: DiagnosisInput): Omit<DiagnosisFinding, "effect" | "measured"> {
+function noPeer(input: DiagnosisInput): CauseExplanation {
   const { pool, peers, installNamespace } = input
   const [dangling] = (pool?.bgpAdvertisements ?? []).flatMap(({ name, peers: named }) =>
     named.filter((peer) => !peers.includes(peer)).map((peer) => ({ name, peer })),

@@ -90,7 +90,6 @@ const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
 const interfaces = (...seen: ObservedInterface[]): ObservationByProbe["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbours: [],
-  omittedNeighbours: 0,
 })
 
 const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath"] => ({
@@ -453,7 +452,7 @@ test("healthy", (t) => {
 })
 
 test("a Service that could not be probed is unknown", (t) => {
-  const late = { error: { reason: "failed", reasons: "the probe timed out" } } as const
+  const late = { error: { reason: "failed", message: "the probe timed out" } } as const
   const whole = segment()
   if (whole.kind === "skipped") throw new Error("it was probed")
   const observations = whole.observations.map((seen) => ({
@@ -498,7 +497,7 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
       path: { interface: "eth0" },
       attempts,
     } as const
-    const observations = nodes.map((node) => by(node, { sessions: { sessions: [session], dropped: {} } }))
+    const observations = nodes.map((node) => by(node, { sessions: { sessions: [session] } }))
     const states = nodes.map((node) => ({
       apiVersion: "troupe.dev/v1beta1",
       kind: "BGPSessionState",
