@@ -6,7 +6,7 @@ import { checkCelRules, hasCelRules } from "./schema/cel.ts"
 import { findTypeError } from "./schema/decode.ts"
 import { dropZeroValues, fillDefaults, pruneUnknownFields } from "./schema/prune.ts"
 import { validateAgainstSchema } from "./schema/validate.ts"
-import { badRequestError, invalidValue } from "./status.ts"
+import { badRequestError, invalidValue, undecodableError } from "./status.ts"
 
 const MAX_SHOWN = 1024
 
@@ -29,7 +29,7 @@ export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
   if (typeof decoded["kind"] !== "string" || decoded["kind"] === "") {
     throw badRequestError(`Object 'Kind' is missing in '${stringifyExactJson(body).slice(0, MAX_SHOWN)}'`)
   }
-  if (typeof decoded["apiVersion"] !== "string" || decoded["apiVersion"] !== apiVersion) {
+  if (decoded["apiVersion"] !== apiVersion) {
     throw badRequestError(
       `the API version in the data (${formatValue(decoded["apiVersion"] ?? "")}) does not match the expected API version (${apiVersion})`,
     )
@@ -41,36 +41,32 @@ export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
 }
 
 /**
- * Prunes unknown fields and, if `complete`, applies defaults. Returns the object and the paths of the unknown fields.
+ * Prunes unknown fields and applies defaults. Returns the object and the paths of the unknown fields.
  * @throws {ApiError} 400 if a field has a type that kube-apiserver cannot decode.
  */
 export function normalizeObject(
   kind: ServedKind,
   object: KubeObject,
-  { complete }: { readonly complete: boolean } = { complete: true },
+  { shouldApplyDefaults = true } = {},
 ): { readonly object: KubeObject; readonly unknown: string[] } {
   const metadata = decodeMetadata(object)
   const unknown: string[] = []
   let body = pruneUnknownFields(kind.schema, { ...object, metadata: {} }, "", unknown) as JsonObject
   if (!kind.custom) {
     const error = findTypeError(kind.schema, body, kind.kind)
-    if (error !== undefined) {
-      throw badRequestError(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${error}`)
-    }
+    if (error !== undefined) throw undecodableError(kind, error)
     if (kind.schema !== undefined) body = dropZeroValues(kind.schema, body) as JsonObject
     for (const half of ["spec", "status"]) {
       if (body[half] === null) delete body[half]
       else if (body[half] !== undefined && !isObject(body[half])) {
         const problem = `json: cannot unmarshal ${typeof body[half]} into Go struct field ${kind.kind}.${half}`
-        throw badRequestError(
-          `${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${problem}`,
-        )
+        throw undecodableError(kind, problem)
       }
     }
   }
   const result = { ...body, apiVersion: object.apiVersion, kind: object.kind, metadata } as KubeObject
-  if (complete && kind.custom) fillDefaults(kind.schema, result)
-  if (complete) kind.rules.defaults?.(result)
+  if (shouldApplyDefaults && kind.custom) fillDefaults(kind.schema, result)
+  if (shouldApplyDefaults) kind.rules.defaults?.(result)
   return { object: result, unknown }
 }
 

@@ -1,13 +1,14 @@
 import { parseExactJson, readExactJson } from "../common/exact-json.ts"
 import type { IncomingMessage } from "node:http"
 import { parse as parseYaml } from "yaml"
-import { isObject, type JsonObject, setField } from "./object.ts"
+import { isObject } from "./object.ts"
 import { decodeProtobuf } from "./protobuf.ts"
 import { ApiError, badRequestError, unsupportedMediaTypeError } from "./status.ts"
 
 const MAX_BYTES = 3 * 1024 * 1024
 const MAX_DEPTH = 200
 const MAX_SHOWN = 1024
+const protobufType = "application/vnd.kubernetes.protobuf"
 
 /** Reads a request body. Rejects with 413 above 3 MiB, and discards the rest so that the client receives the response. */
 export function readBody(request: IncomingMessage): Promise<Buffer> {
@@ -32,6 +33,7 @@ export function readBody(request: IncomingMessage): Promise<Buffer> {
 /** The client disconnected before its request was complete. */
 export class ConnectionLostError extends Error {}
 
+/** Returns the media type of a Content-Type header in lower case, without parameters. */
 export function parseMediaType(header: string | undefined): string {
   return (header ?? "").split(";")[0]?.trim().toLowerCase() ?? ""
 }
@@ -41,23 +43,10 @@ export function parseMediaType(header: string | undefined): string {
  * @throws {ApiError} 400 or 415.
  */
 export function parseObject(bytes: Buffer, type: string, kindName: string, custom: boolean): unknown {
-  switch (type) {
-    case "":
-    case "application/json":
-      return parseJson(bytes, kindName)
-    case "application/yaml":
-    case "application/x-yaml":
-      return parseYamlText(bytes)
-    case "application/vnd.kubernetes.protobuf":
-      if (!custom) return decodeProtobuf(bytes)
-      throw unsupportedMediaTypeError(["application/json", "application/yaml"])
-    default:
-      throw unsupportedMediaTypeError([
-        "application/json",
-        "application/yaml",
-        ...(custom ? [] : ["application/vnd.kubernetes.protobuf"]),
-      ])
-  }
+  if (type === "" || type === "application/json") return parseJson(bytes, kindName)
+  if (type === "application/yaml" || type === "application/x-yaml") return parseYamlText(bytes)
+  if (type === protobufType && !custom) return decodeProtobuf(bytes)
+  throw unsupportedMediaTypeError(["application/json", "application/yaml", ...(custom ? [] : [protobufType])])
 }
 
 function parseJson(bytes: Buffer, kindName: string): unknown {
@@ -81,16 +70,11 @@ export function parseYamlText(bytes: Buffer): unknown {
   let value: unknown
   try {
     const text = bytes.toString("utf8")
-    value = parseExactJson(text) ?? exactYaml(text)
+    value = parseExactJson(text) ?? withNumbers(parseYaml(text, { maxAliasCount: 50, intAsBigInt: true }))
   } catch (error) {
     throw badRequestError(`error decoding YAML: ${error instanceof Error ? (error.message.split("\n")[0] ?? "") : ""}`)
   }
   return checkedDepth(value)
-}
-
-function exactYaml(text: string): unknown {
-  const value: unknown = parseYaml(text, { maxAliasCount: 50, intAsBigInt: true })
-  return withNumbers(value)
 }
 
 /** Converts each BigInt that is a safe integer to a number. */
@@ -98,9 +82,7 @@ function withNumbers(value: unknown): unknown {
   if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : value
   if (Array.isArray(value)) return value.map(withNumbers)
   if (!isObject(value)) return value
-  const result: JsonObject = {}
-  for (const [key, item] of Object.entries(value)) setField(result, key, withNumbers(item))
-  return result
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withNumbers(item)]))
 }
 
 /**

@@ -16,6 +16,7 @@ export interface FailureInjection {
   applies: (method: string, path: string) => boolean
 }
 
+/** Returns settings that inject no failures. */
 export function createFailureInjection(): FailureInjection {
   return {
     delayMs: 0,
@@ -30,9 +31,8 @@ export function drawInjectedFailure(
   chaos: FailureInjection,
   method: string,
   path: string,
-  random: () => number,
 ): InjectedFailure | undefined {
   if (chaos.errorRate <= 0 || chaos.errors.length === 0 || !chaos.applies(method, path)) return undefined
-  if (random() >= chaos.errorRate) return undefined
-  return chaos.errors[Math.floor(random() * chaos.errors.length)]
+  if (Math.random() >= chaos.errorRate) return undefined
+  return chaos.errors[Math.floor(Math.random() * chaos.errors.length)]
 }

@@ -1,6 +1,6 @@
 import type { StoreEvent } from "./history.ts"
 import type { ServedKind } from "./kinds/kind.ts"
-import { isObject, type ObjectKey, type KubeObject, getArrayAt, getStringAt } from "./object.ts"
+import { isObject, type ObjectKey, type KubeObject, getArrayAt, getStringAt, formatTimestamp } from "./object.ts"
 import { conflictError, forbiddenError, notFoundError } from "./status.ts"
 import type { Store } from "./store.ts"
 
@@ -92,18 +92,11 @@ export class ObjectDeleter {
       return { object: this.#store.remove(key) ?? object, isRemoved: true }
     }
     if (object.metadata.deletionTimestamp !== undefined) return { object, isRemoved: false }
-    const deletionTimestamp = new Date(this.#nowMs()).toISOString().replace(/\.\d+Z$/, "Z")
-    const { generation } = object.metadata
-    const marked: KubeObject = {
-      ...object,
-      metadata: {
-        ...object.metadata,
-        deletionTimestamp,
-        ...(namespace ? {} : { deletionGracePeriodSeconds: 0 }),
-        ...(generation === undefined ? {} : { generation: generation + 1 }),
-      },
-      ...(namespace ? { status: { ...object.status, phase: "Terminating" } } : {}),
-    }
+    const metadata = { ...object.metadata, deletionTimestamp: formatTimestamp(this.#nowMs()) }
+    if (metadata.generation !== undefined) metadata.generation++
+    const marked: KubeObject = namespace
+      ? { ...object, metadata, status: { ...object.status, phase: "Terminating" } }
+      : { ...object, metadata: { ...metadata, deletionGracePeriodSeconds: 0 } }
     return { object: this.#store.put(key, marked), isRemoved: false }
   }
 
@@ -112,13 +105,9 @@ export class ObjectDeleter {
       const object = this.#store.get(key)
       if (object === undefined || object.metadata.deletionTimestamp !== undefined) continue
       const owners = ownersOf(object)
-      const ownerless = owners.every((owner) => owner === uid || !this.#exists(owner))
+      const ownerless = owners.every((owner) => owner === uid || !this.#store.hasUid(owner))
       if (ownerless) this.#end(key, object, false)
     }
-  }
-
-  #exists(uid: string): boolean {
-    return this.#store.hasUid(uid)
   }
 
   #index(key: ObjectKey, old: KubeObject | undefined, object: KubeObject, isRemoved: boolean): void {
@@ -143,9 +132,7 @@ function ownersOf(object: KubeObject): string[] {
   return (object.metadata.ownerReferences ?? []).filter(isObject).map((owner) => getStringAt(owner, "uid"))
 }
 
-function isNamespace(kind: ServedKind): boolean {
-  return kind.storageKey === "/namespaces"
-}
+const isNamespace = (kind: ServedKind): boolean => kind.storageKey === "/namespaces"
 
 function isHeld(object: KubeObject, namespace: boolean): boolean {
   if ((object.metadata.finalizers ?? []).length > 0) return true

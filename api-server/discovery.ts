@@ -20,8 +20,10 @@ export const serverVersion: JsonObject = {
   platform: "linux/amd64",
 }
 
+type GroupVersionKind = readonly [group: string, version: string, kind: string]
+
 // Subresources whose body is of another kind than the resource.
-const otherKinds: Readonly<Record<string, readonly [group: string, version: string, kind: string]>> = {
+const otherKinds: Readonly<Record<string, GroupVersionKind>> = {
   "pods/attach": ["", "", "PodAttachOptions"],
   "pods/binding": ["", "", "Binding"],
   "pods/eviction": ["policy", "v1", "Eviction"],
@@ -44,13 +46,13 @@ const subVerbs: Readonly<Record<string, readonly string[]>> = {
   token: ["create"],
 }
 
-function subKind(kind: ServedKind, name: string): readonly [group: string, version: string, kind: string] {
+function subKind(kind: ServedKind, name: string): GroupVersionKind {
   if (name === "scale") return ["autoscaling", "v1", "Scale"]
   return otherKinds[`${kind.resource}/${name}`] ?? own(kind)
 }
 
 /** Returns the group, version and kind. Built-in kinds omit the first two. */
-function own(kind: ServedKind): readonly [group: string, version: string, kind: string] {
+function own(kind: ServedKind): GroupVersionKind {
   return kind.custom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }
 
@@ -116,7 +118,7 @@ function aggregatedResource(kind: ServedKind): JsonObject {
   })
 }
 
-function responseKind([group, version, kind]: readonly [string, string, string]): JsonObject {
+function responseKind([group, version, kind]: GroupVersionKind): JsonObject {
   return { group, version, kind }
 }
 
@@ -164,15 +166,17 @@ function resourceList(group: string, version: string, kinds: readonly ServedKind
           : undefined,
       }),
       ...kind.subresources.map((name) => {
-        const [subGroup, subVersion, word] = subKind(kind, name)
-        return {
+        const [subGroup, subVersion, subKindName] = subKind(kind, name)
+        const hasOwnGroup = subVersion !== "" && !kind.custom
+        return omitUndefined({
           name: `${kind.resource}/${name}`,
           singularName: "",
           namespaced: kind.namespaced,
-          ...(subVersion === "" || kind.custom ? {} : { group: subGroup, version: subVersion }),
-          kind: word,
+          group: hasOwnGroup ? subGroup : undefined,
+          version: hasOwnGroup ? subVersion : undefined,
+          kind: subKindName,
           verbs: subVerbsOf(name),
-        }
+        })
       }),
     ]),
   }

@@ -35,11 +35,8 @@ export function serveNonResourcePath(
   }
   if (path === "/openapi/v3") {
     response.setHeader("content-type", "text/plain; charset=utf-8")
-    respondJson(
-      response,
-      200,
-      registry.openApi(() => buildOpenApiIndex(registry)),
-    )
+    const index = registry.openApi(() => buildOpenApiIndex(registry))
+    respondJson(response, 200, index)
     return true
   }
   if (path.startsWith("/openapi/v3/")) {

@@ -39,14 +39,10 @@ const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 export function refreshLastApplied(merged: KubeObject, applied: unknown): void {
   const { annotations } = merged.metadata
   if (annotations?.[LAST_APPLIED] === undefined) return
-  merged.metadata.annotations = { ...annotations, [LAST_APPLIED]: `${sortedJson(applied)}\n` }
+  merged.metadata.annotations = { ...annotations, [LAST_APPLIED]: `${stringifyExactJson(sorted(applied))}\n` }
 }
 
-/** Serializes with sorted keys, as Go does. */
-function sortedJson(value: unknown): string {
-  return stringifyExactJson(sorted(value))
-}
-
+/** Sorts all keys, as Go's JSON encoder does. */
 function sorted(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sorted)
   if (!isObject(value)) return value
@@ -55,6 +51,7 @@ function sorted(value: unknown): unknown {
   return result
 }
 
+/** Returns a copy with these `managedFields`. An empty list removes the field. */
 export function withManagedFields(object: KubeObject, managedFields: readonly ManagedFieldsEntry[]): KubeObject {
   const metadata = omit(object.metadata, "managedFields")
   return {
@@ -63,14 +60,11 @@ export function withManagedFields(object: KubeObject, managedFields: readonly Ma
   }
 }
 
+/** Increases `metadata.generation` in place if the desired state differs from that of `old`. */
 export function bumpGeneration(kind: ServedKind, object: KubeObject, old: KubeObject): void {
   if (kind.rules.generation !== true) return
-  const ignored = new Set([
-    "metadata",
-    "apiVersion",
-    "kind",
-    ...(kind.rules.statusSubresource === true ? ["status"] : []),
-  ])
+  const ignored = new Set(["metadata", "apiVersion", "kind"])
+  if (kind.rules.statusSubresource === true) ignored.add("status")
   const body = (from: KubeObject) => Object.fromEntries(Object.entries(from).filter(([key]) => !ignored.has(key)))
   if (!isJsonEqual(body(object), body(old))) object.metadata.generation = (old.metadata.generation ?? 0) + 1
 }

@@ -15,6 +15,7 @@ import {
   invalidOptionsError,
   methodNotAllowedError,
   unsupportedMediaTypeError,
+  buildStatusDetails,
 } from "./status.ts"
 import type { Store } from "./store.ts"
 import { applyScale, toScale, issueToken } from "./subresources.ts"
@@ -86,16 +87,12 @@ export class ResourceHandlers {
 
   /** Returns a function that renders watch events in the format that the client requested. */
   show(call: ResourceRequest): (object: KubeObject, first: boolean) => JsonObject {
-    const { wanted, target } = call
-    const include = includeIn(call.query)
-    const nowMs = this.#nowMs
-    const { as, version } = wanted
+    const { as, version } = call.wanted
+    // An invalid query must fail before the watch starts.
+    includeIn(call.query)
     if (as === "object") return (object) => object
     if (as !== "Table") return (object) => toPartialObjectMetadata(object, version)
-    return (object, first) => {
-      const metadata = { resourceVersion: object.metadata.resourceVersion }
-      return buildTableResponse(target.kind, [object], { metadata, version, include, nowMs: nowMs(), columns: first })
-    }
+    return (object, first) => this.#toTable(call, [object], { resourceVersion: object.metadata.resourceVersion }, first)
   }
 
   #create(call: ResourceRequest): ResourceResponse {
@@ -141,9 +138,7 @@ export class ResourceHandlers {
     switch (call.mediaType) {
       case "application/merge-patch+json":
         return change((old, by) => {
-          if (typeof by !== "object" || by === null || Array.isArray(by)) {
-            throw badRequestError("error decoding patch: the patch is not an object")
-          }
+          if (!isObject(by)) throw badRequestError("error decoding patch: the patch is not an object")
           return applyMergePatch(old, by)
         })
       case "application/json-patch+json":
@@ -169,11 +164,9 @@ export class ResourceHandlers {
     const result = listObjects(this.#store, kind, namespace, call.query)
     const { as, version } = call.wanted
     if (as === "Table") {
-      const include = includeIn(call.query)
       const { continue: next, ...rest } = result.metadata
       const metadata = next === "" || next === undefined ? rest : result.metadata
-      const options = { metadata, version, include, nowMs: this.#nowMs(), columns: true }
-      return { code: 200, body: buildTableResponse(kind, result.items, options) }
+      return { code: 200, body: this.#toTable(call, result.items, metadata) }
     }
     if (as !== "object") {
       const items = result.items.map((object) => toPartialObjectMetadata(object, version))
@@ -190,9 +183,7 @@ export class ResourceHandlers {
     const dryRun = target.dryRun || options.dryRun
     const { object, isRemoved } = this.#resources.delete({ ...target, dryRun }, options)
     if (!isRemoved || kind.rules.deleteReturnsObject === true) return this.#shown(call, 200, object)
-    const { uid } = object.metadata
-    const group = kind.group === "" ? {} : { group: kind.group }
-    const details = { name: target.name, ...group, kind: kind.resource, uid }
+    const details = buildStatusDetails(kind, target.name, { uid: object.metadata.uid })
     return { code: 200, body: { kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", details } }
   }
 
@@ -216,12 +207,15 @@ export class ResourceHandlers {
 
   #shown(call: ResourceRequest, code: number, object: KubeObject): ResourceResponse {
     const { as, version } = call.wanted
-    if (as === "Table") {
-      const metadata = { resourceVersion: object.metadata.resourceVersion }
-      const options = { metadata, version, include: includeIn(call.query), nowMs: this.#nowMs(), columns: true }
-      return { code, body: buildTableResponse(call.target.kind, [object], options) }
-    }
+    const { resourceVersion } = object.metadata
+    if (as === "Table") return { code, body: this.#toTable(call, [object], { resourceVersion }) }
     return { code, body: as === "PartialObjectMetadata" ? toPartialObjectMetadata(object, version) : object }
+  }
+
+  #toTable(call: ResourceRequest, rows: readonly KubeObject[], metadata: JsonObject, columns = true): JsonObject {
+    const { version } = call.wanted
+    const include = includeIn(call.query)
+    return buildTableResponse(call.target.kind, rows, { metadata, version, include, nowMs: this.#nowMs(), columns })
   }
 }
 

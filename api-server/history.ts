@@ -27,10 +27,6 @@ export class WatchHistory {
     return this.#compacted
   }
 
-  get listeners(): number {
-    return this.#listeners.size
-  }
-
   append(event: StoreEvent): void {
     this.#events.push(event)
     // Trim in blocks, because removing one event at a time would copy the array each time.

@@ -1,3 +1,4 @@
+import { memoize } from "../common/collections.ts"
 import { stringifyExactJson } from "../common/exact-json.ts"
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -20,7 +21,6 @@ export interface HttpOptions {
   readonly registry: KindRegistry
   readonly handlers: ResourceHandlers
   readonly chaos: FailureInjection
-  readonly random: () => number
   readonly bearerToken: string | undefined
   readonly bookmarkIntervalMs: number
   /** A watch is closed if its unsent data exceeds this size. */
@@ -81,15 +81,14 @@ export class ApiListener {
   }
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { chaos, random, bearerToken } = this.#options
+    const { chaos, bearerToken } = this.#options
     const method = request.method ?? "GET"
     const { path, parts, query } = parseUrl(request.url ?? "/")
     if (bearerToken !== undefined && request.headers.authorization !== `Bearer ${bearerToken}`) {
       throw new ApiError(401, "Unauthorized", "Unauthorized")
     }
-    const applies = chaos.applies(method, path)
-    if (chaos.delayMs > 0 && applies) await sleep(chaos.delayMs)
-    const failure = drawInjectedFailure(chaos, method, path, random)
+    if (chaos.applies(method, path) && chaos.delayMs > 0) await sleep(chaos.delayMs)
+    const failure = drawInjectedFailure(chaos, method, path)
     if (failure === "reset") {
       request.socket.resetAndDestroy()
       return
@@ -116,17 +115,18 @@ export class ApiListener {
     const warnings: string[] = []
     const { kind } = found
     if (kind.deprecationWarning !== undefined) warnings.push(kind.deprecationWarning)
+    const mediaType = parseMediaType(request.headers["content-type"])
     const call: ResourceRequest = {
       method,
       target: {
         ...found,
-        manager: managerOf(request, query, parseMediaType(request.headers["content-type"])),
+        manager: managerOf(request, query, mediaType),
         dryRun: dryRunIn(method, query),
         fieldValidation: fieldValidationIn(query),
         warnings,
       },
       query,
-      mediaType: parseMediaType(request.headers["content-type"]),
+      mediaType,
       body: method === "GET" || method === "HEAD" ? Buffer.alloc(0) : await readBody(request),
       wanted,
     }
@@ -174,7 +174,7 @@ export class ApiListener {
           return
         }
         open()
-        response.write(lineOf(event))
+        response.write(`{"type":"${event.type}","object":${serializeObject(event.object)}}\n`)
       },
       close: end,
     }
@@ -201,15 +201,7 @@ export class ApiListener {
 }
 
 /** Caches each object's JSON, which all watches share. */
-const texts = new WeakMap<object, string>()
-function lineOf(event: { readonly type: string; readonly object: JsonObject }): string {
-  let text = texts.get(event.object)
-  if (text === undefined) {
-    text = stringifyExactJson(event.object)
-    texts.set(event.object, text)
-  }
-  return `{"type":"${event.type}","object":${text}}\n`
-}
+const serializeObject = memoize<JsonObject, string>(stringifyExactJson)
 
 function parseUrl(text: string): { path: string; parts: readonly string[]; query: URLSearchParams } {
   try {

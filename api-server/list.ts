@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { toServedVersion } from "./forms.ts"
 import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
-import { isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
+import { isObject, type JsonObject, type KubeObject, omit, getObjectPath } from "./object.ts"
 import { parseFieldSelector, parseLabelSelector, type ObjectPredicate } from "./selectors.ts"
 import { badRequestError, expiredError, forbiddenField, invalidOptionsError, tooLargeVersionError } from "./status.ts"
 import type { Store } from "./store.ts"
@@ -55,11 +55,13 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
         : "The provided continue parameter is too old to display a consistent list result. You must start a new list without the continue parameter.",
     )
   }
-  const rest = all.filter((object) => matches(object) && (page.after === "" || pathOf(object) > page.after))
+  const rest = all.filter(
+    (object) => matches(object) && (page.after === "" || getObjectPath(object.metadata) > page.after),
+  )
   const items = limit === 0 ? rest : rest.slice(0, limit)
   const last = items.at(-1)
   const more = rest.length - items.length
-  const next = more > 0 && last !== undefined ? encodeToken(revision, pathOf(last)) : ""
+  const next = more > 0 && last !== undefined ? encodeToken(revision, getObjectPath(last.metadata)) : ""
   return {
     items: items.map((object) => toServedVersion(kind, object)),
     metadata: omitUndefined({
@@ -94,10 +96,6 @@ function exactVersion(store: Store, query: URLSearchParams): number | undefined 
   if (version === undefined || version === 0) return undefined
   if (version > store.revision) throw tooLargeVersionError(version, store.revision)
   return query.get("resourceVersionMatch") === "Exact" ? version : undefined
-}
-
-function pathOf(object: KubeObject): string {
-  return `${object.metadata.namespace ?? ""}/${object.metadata.name ?? ""}`
 }
 
 function encodeToken(revision: number, last: string): string {

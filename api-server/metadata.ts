@@ -4,7 +4,7 @@ import { type StatusCause, isObject, type KubeObject, type Metadata } from "./ob
 import { findTypeError } from "./schema/decode.ts"
 import { dropZeroValues } from "./schema/prune.ts"
 import { metadataSchema } from "./schema/shape.ts"
-import { badRequestError, invalidValue, requiredField } from "./status.ts"
+import { invalidValue, requiredField, undecodableError } from "./status.ts"
 
 // Decodes and validates ObjectMeta.
 
@@ -17,11 +17,8 @@ const MAX_ANNOTATION_BYTES = 256 * 1024
 export function decodeMetadata(object: KubeObject): Metadata {
   const raw: unknown = object.metadata ?? {}
   const error = findTypeError(metadataSchema, raw, "ObjectMeta") ?? (isObject(raw) ? nullEntry(raw) : undefined)
-  if (error !== undefined || !isObject(raw)) {
-    throw badRequestError(
-      `${object.kind} in version "${object.apiVersion}" cannot be handled as a ${object.kind}: ${error}`,
-    )
-  }
+  if (error !== undefined || !isObject(raw))
+    throw undecodableError({ kind: object.kind, version: object.apiVersion }, `${error}`)
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(metadataSchema.properties ?? {}, key))
   const metadata = dropZeroValues(metadataSchema, Object.fromEntries(known)) as Metadata
   const managed = raw["managedFields"]
@@ -46,6 +43,7 @@ const labelValueText =
 const nameText =
   "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
 
+/** Returns the validation errors of names, labels, annotations and finalizers. */
 export function validateMetadata(kind: ServedKind, metadata: Metadata): StatusCause[] {
   const out: StatusCause[] = []
   const { name = "", generateName = "", labels = {}, annotations = {}, finalizers = [] } = metadata
@@ -79,6 +77,7 @@ export function validateMetadata(kind: ServedKind, metadata: Metadata): StatusCa
 /** Returns the error for an invalid qualified name, such as a label key, or undefined. */
 export const validateQualifiedName = (key: string): string | undefined => (isQualified(key) ? undefined : nameText)
 
+/** Returns the error for an invalid label value, or undefined. */
 export function validateMetadataLabelValue(value: string): string | undefined {
   if (value.length > 63) return "must be no more than 63 characters"
   return labelValue.test(value) ? undefined : labelValueText

@@ -60,6 +60,7 @@ export function setField(target: JsonObject, key: string, value: unknown): void 
   } else target[key] = value
 }
 
+/** Returns an own property, so that keys such as `constructor` give undefined. */
 export function getField(target: JsonObject, key: string): unknown {
   return Object.hasOwn(target, key) ? target[key] : undefined
 }
@@ -91,11 +92,13 @@ export function getAtPath(value: unknown, ...path: readonly (string | number)[])
   return current
 }
 
+/** Returns the string at a path, or `""` if there is none. */
 export function getStringAt(value: unknown, ...path: readonly (string | number)[]): string {
   const found = getAtPath(value, ...path)
   return typeof found === "string" ? found : ""
 }
 
+/** Returns the array at a path, or `[]` if there is none. */
 export function getArrayAt(value: unknown, ...path: readonly (string | number)[]): unknown[] {
   const found = getAtPath(value, ...path)
   return Array.isArray(found) ? found : []
@@ -107,6 +110,14 @@ export function formatValue(value: unknown): string {
   return typeof value === "object" && value !== null ? stringifyExactJson(value) : `${value as number}`
 }
 
+/** Formats Unix milliseconds as `metav1.Time`, in whole seconds. */
+export const formatTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z")
+
+/** Returns `namespace/name`, the order of objects in a list. */
+export const getObjectPath = ({ namespace = "", name = "" }: Pick<Metadata, "namespace" | "name">): string =>
+  `${namespace}/${name}`
+
+/** Returns a shallow copy without these keys. */
 export function omit<T extends object, K extends keyof T>(object: T, ...keys: readonly K[]): Omit<T, K> {
   const result = { ...object }
   for (const key of keys) delete result[key]

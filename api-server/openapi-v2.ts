@@ -1,10 +1,8 @@
 import type { ServedKind } from "./kinds/kind.ts"
+import { getVersionPath, openApiInfo } from "./openapi.ts"
 import type { KindRegistry } from "./registry.ts"
 
 // A minimal OpenAPI v2 document. It only declares `dryRun` for PATCH, which kubectl 1.20 checks before `diff`.
-
-const title = "Kubernetes"
-const version = "v1.36.2"
 
 /** Encodes the document as gnostic protobuf if the client accepts that, and as JSON otherwise. */
 export function buildOpenApiV2(
@@ -12,11 +10,11 @@ export function buildOpenApiV2(
   accept: string | undefined,
 ): { readonly type: string; readonly bytes: Uint8Array } {
   if (accept?.includes("protobuf") !== true) {
-    const document = { swagger: "2.0", info: { title, version }, paths: {}, definitions: {} }
+    const document = { swagger: "2.0", info: openApiInfo, paths: {}, definitions: {} }
     return { type: "application/json", bytes: Buffer.from(JSON.stringify(document)) }
   }
   // Protobuf field numbers of Document: 1 swagger, 2 info (1 title, 2 version), 8 paths (2 path, repeated).
-  const info = [field(1, title), field(2, version)]
+  const info = [field(1, openApiInfo.title), field(2, openApiInfo.version)]
   const paths = registry.kinds.filter((kind) => kind.verbs.includes("patch")).map((kind) => field(2, pathOf(kind)))
   return {
     type: "application/com.github.proto-openapi.spec.v2.v1.0+protobuf",
@@ -26,8 +24,7 @@ export function buildOpenApiV2(
 
 /** Encodes a NamedPathItem. Its field numbers are 1 name, 2 value (8 patch: 8 parameters, 13 vendor extension). */
 function pathOf(kind: ServedKind): Buffer[] {
-  const base = kind.group === "" ? `/api/${kind.version}` : `/apis/${kind.group}/${kind.version}`
-  const name = `${base}${kind.namespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
+  const name = `/${getVersionPath(kind)}${kind.namespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
   // Field numbers: ParametersItem 1, Parameter 2, NonBodyParameter 3, QueryParameterSubSchema (2 in, 4 name).
   const dryRun = field(8, [field(1, [field(2, [field(3, [field(2, "query"), field(4, "dryRun")])])])])
   const gvk = JSON.stringify({ group: kind.group, version: kind.version, kind: kind.kind })

@@ -8,12 +8,16 @@ import type { KindRegistry } from "./registry.ts"
 // The parts of the OpenAPI documents that kubectl reads: the `fieldValidation` parameter of PATCH, and the schemas for `kubectl
 // explain`. Merge keys are omitted, because kubectl knows those of the built-in kinds.
 
-function pathOf(kind: ServedKind): string {
+export const openApiInfo = { title: "Kubernetes", version: "v1.36.2" }
+
+/** Returns the path of a kind's API version, such as `apis/apps/v1`. */
+export function getVersionPath(kind: ServedKind): string {
   return kind.group === "" ? `api/${kind.version}` : `apis/${kind.group}/${kind.version}`
 }
 
+/** Builds `/openapi/v3`, which lists the document of each API version with its hash. */
 export function buildOpenApiIndex(registry: KindRegistry): JsonObject {
-  const paths = [...new Set(registry.kinds.map(pathOf))]
+  const paths = [...new Set(registry.kinds.map(getVersionPath))]
   return {
     paths: Object.fromEntries(
       paths.map((path) => {
@@ -28,18 +32,15 @@ export function buildOpenApiIndex(registry: KindRegistry): JsonObject {
 /** Builds the document for a path such as `["apis", "metallb.io", "v1beta1"]`. Returns undefined if it is not served. */
 export function buildOpenApiDocument(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
   const wanted = path.join("/")
-  const kinds = registry.kinds.filter((kind) => pathOf(kind) === wanted)
+  const kinds = registry.kinds.filter((kind) => getVersionPath(kind) === wanted)
   if (kinds.length === 0) return undefined
   return {
     openapi: "3.0.0",
-    info: { title, version },
+    info: openApiInfo,
     paths: Object.fromEntries(kinds.flatMap(operations)),
     components: { schemas: Object.fromEntries(kinds.map((kind) => [nameOf(kind), schemaOf(kind)])) },
   }
 }
-
-const title = "Kubernetes"
-const version = "v1.36.2"
 
 /** Returns a schema name, such as `io.metallb.v1beta1.IPAddressPool`. */
 function nameOf(kind: ServedKind): string {
@@ -52,7 +53,7 @@ function gvk(kind: ServedKind): JsonObject {
 }
 
 function operations(kind: ServedKind): [string, JsonObject][] {
-  const base = `/${pathOf(kind)}${kind.namespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
+  const base = `/${getVersionPath(kind)}${kind.namespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
   const query = (name: string) => ({ name, in: "query", schema: { type: "string", uniqueItems: true } })
   const parameters = ["dryRun", "fieldManager", "fieldValidation"].map(query)
   const reference = { $ref: `#/components/schemas/${nameOf(kind)}` }
@@ -74,7 +75,7 @@ function operations(kind: ServedKind): [string, JsonObject][] {
 }
 
 function schemaOf(kind: ServedKind): JsonObject {
-  const shown = kind.schema === undefined ? openSchema : kind.schema
+  const shown = kind.schema ?? openSchema
   return {
     ...published(shown),
     description: shown.description ?? `${kind.kind} of ${getApiVersion(kind)}.`,

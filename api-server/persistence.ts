@@ -3,20 +3,18 @@ import { readFile, rename, writeFile } from "node:fs/promises"
 import { isObject } from "./object.ts"
 import type { Store, StoreDump } from "./store.ts"
 
-/** Saves the store to a JSON file atomically, at most once per interval. A crash loses the unsaved changes. */
+const saveDelayMs = 200
+
+/** Saves the store to a JSON file atomically, shortly after a change. A crash loses the unsaved changes. */
 export class StorePersistence {
   readonly #store: Store
   readonly #file: string
-  readonly #intervalMs: number
   #timer: NodeJS.Timeout | undefined
   #writing: Promise<void> = Promise.resolve()
-  /** The error of the last write, or undefined if it succeeded. */
-  failure: string | undefined
 
-  constructor(store: Store, file: string, intervalMs: number) {
+  constructor(store: Store, file: string) {
     this.#store = store
     this.#file = file
-    this.#intervalMs = intervalMs
   }
 
   /**
@@ -41,7 +39,7 @@ export class StorePersistence {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined
       this.#write()
-    }, this.#intervalMs)
+    }, saveDelayMs)
   }
 
   /** Saves pending changes now. */
@@ -59,9 +57,8 @@ export class StorePersistence {
         const temporary = `${this.#file}.tmp`
         await writeFile(temporary, text)
         await rename(temporary, this.#file)
-        this.failure = undefined
-      } catch (error) {
-        this.failure = error instanceof Error ? error.message : String(error)
+      } catch {
+        // The next change tries again.
       }
     })
   }

@@ -13,32 +13,24 @@ const MAGIC = Buffer.from("k8s\0")
  */
 export function decodeProtobuf(bytes: Buffer): JsonObject {
   if (!bytes.subarray(0, 4).equals(MAGIC)) throw badRequestError("the body is not in Kubernetes' protobuf encoding")
-  let apiVersion = ""
-  let kind = ""
-  let raw: Uint8Array = new Uint8Array()
-  for (const { number, value } of fieldsOf(bytes.subarray(4))) {
-    if (number === 2 && value instanceof Uint8Array) raw = value
-    if (number !== 1 || !(value instanceof Uint8Array)) continue
-    for (const inner of fieldsOf(value)) {
-      if (!(inner.value instanceof Uint8Array)) continue
-      if (inner.number === 1) apiVersion = textOf(inner.value)
-      if (inner.number === 2) kind = textOf(inner.value)
-    }
-  }
+  const envelope = readFields(bytes.subarray(4))
+  const typeMeta = readFields(envelope.get(1))
+  const apiVersion = textOf(typeMeta.get(1))
+  const kind = textOf(typeMeta.get(2))
   const { kinds, fields } = loadProtobufMessages()
   // Clients send DeleteOptions with varying API versions.
   const name = kind === "DeleteOptions" ? "meta/v1.DeleteOptions" : (kinds.get(`${apiVersion} ${kind}`) ?? "")
   const message = fields.get(name)
   if (message === undefined) throw unsupportedMediaTypeError(["application/json", "application/yaml"])
-  return { apiVersion, kind, ...decodeMessage(message, raw, 0) }
+  return { apiVersion, kind, ...decodeMessage(message, envelope.get(2), 0) }
 }
 
-interface WireField {
-  readonly number: number
-  readonly value: bigint | Uint8Array
-}
+/** A varint, the bytes of any other wire type, or undefined for an absent field. */
+type WireValue = bigint | Uint8Array | undefined
 
-function* fieldsOf(bytes: Uint8Array): Generator<WireField> {
+/** Yields the fields of a message. A value that is not a message has none. */
+function* fieldsOf(bytes: WireValue): Generator<{ readonly number: number; readonly value: bigint | Uint8Array }> {
+  if (!(bytes instanceof Uint8Array)) return
   let position = 0
   const varint = (): bigint => {
     let result = 0n
@@ -81,17 +73,19 @@ function truncated(): Error {
   return badRequestError("protobuf: unexpected end of the message")
 }
 
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("utf8")
-}
+/** Returns the last value of each field, by field number. */
+const readFields = (bytes: WireValue): ReadonlyMap<number, WireValue> =>
+  new Map(fieldsOf(bytes).map(({ number, value }) => [number, value]))
 
-function decodeMessage(message: ProtobufMessage, bytes: Uint8Array, depth: number): JsonObject {
+const textOf = (bytes: WireValue): string => (bytes instanceof Uint8Array ? Buffer.from(bytes).toString("utf8") : "")
+
+function decodeMessage(message: ProtobufMessage, bytes: WireValue, depth: number): JsonObject {
   if (depth > 20) throw badRequestError("protobuf: messages are nested too deep")
   const result: JsonObject = {}
   for (const { number, value } of fieldsOf(bytes)) {
     const field = message.get(number)
     if (field === undefined) continue
-    const { name, type, isRepeated: many, optional } = field
+    const { name, type, isRepeated, optional } = field
     if (type.startsWith("map:")) {
       const entry = mapEntry(type.slice("map:".length), value, depth)
       const map = (result[name] ??= {}) as JsonObject
@@ -99,7 +93,7 @@ function decodeMessage(message: ProtobufMessage, bytes: Uint8Array, depth: numbe
       continue
     }
     const decoded = decodeValue(type, value, depth)
-    if (many) result[name] = [...((result[name] as unknown[] | undefined) ?? []), decoded]
+    if (isRepeated) result[name] = [...((result[name] as unknown[] | undefined) ?? []), decoded]
     else if (name === "") Object.assign(result, decoded)
     else if (!(optional && (decoded === "" || decoded === 0 || decoded === false))) setField(result, name, decoded)
   }
@@ -107,20 +101,16 @@ function decodeMessage(message: ProtobufMessage, bytes: Uint8Array, depth: numbe
 }
 
 function mapEntry(type: string, bytes: bigint | Uint8Array, depth: number): { key: string; value: unknown } {
-  let key = ""
-  let value: unknown = ""
-  for (const field of bytes instanceof Uint8Array ? fieldsOf(bytes) : []) {
-    if (field.number === 1 && field.value instanceof Uint8Array) key = textOf(field.value)
-    if (field.number === 2) value = type.endsWith("*") ? itemsOf(field.value) : decodeValue(type, field.value, depth)
-  }
-  return { key, value }
+  const fields = readFields(bytes)
+  const key = textOf(fields.get(1))
+  const value = fields.get(2)
+  if (value === undefined) return { key, value: "" }
+  return { key, value: type.endsWith("*") ? itemsOf(value) : decodeValue(type, value, depth) }
 }
 
 /** Decodes a string list in a map value, which is wrapped in a message. */
 const itemsOf = (bytes: bigint | Uint8Array): readonly string[] =>
-  bytes instanceof Uint8Array
-    ? [...fieldsOf(bytes)].flatMap(({ value }) => (value instanceof Uint8Array ? textOf(value) : []))
-    : []
+  [...fieldsOf(bytes)].flatMap(({ value }) => (value instanceof Uint8Array ? textOf(value) : []))
 
 const exactNumber = (value: bigint): number | bigint => (Number.isSafeInteger(Number(value)) ? Number(value) : value)
 
@@ -150,10 +140,7 @@ function decodeValue(type: string, value: bigint | Uint8Array, depth: number): u
 }
 
 /** Decodes a message whose only field is a string or bytes. */
-function innerText(bytes: Uint8Array): string {
-  for (const { number, value } of fieldsOf(bytes)) if (number === 1 && value instanceof Uint8Array) return textOf(value)
-  return ""
-}
+const innerText = (bytes: Uint8Array): string => textOf(readFields(bytes).get(1))
 
 function jsonOf(text: string): unknown {
   if (text === "") return null
@@ -166,13 +153,9 @@ function jsonOf(text: string): unknown {
 
 /** Decodes a Time message: field 1 is seconds, field 2 is nanoseconds. */
 function timeOf(bytes: Uint8Array, digits: number): string | null {
-  let seconds = 0
-  let nanoseconds = 0
-  for (const { number, value } of fieldsOf(bytes)) {
-    if (number === 1) seconds = Number(value)
-    if (number === 2) nanoseconds = Number(value)
-  }
-  const date = new Date(seconds * 1000)
+  const fields = readFields(bytes)
+  const nanoseconds = Number(fields.get(2) ?? 0)
+  const date = new Date(Number(fields.get(1) ?? 0) * 1000)
   if (Number.isNaN(date.getTime()) || bytes.length === 0) return null
   const whole = date.toISOString().slice(0, 19)
   return digits === 0 ? `${whole}Z` : `${whole}.${String(nanoseconds).padStart(9, "0").slice(0, digits)}Z`
@@ -180,13 +163,6 @@ function timeOf(bytes: Uint8Array, digits: number): string | null {
 
 /** Decodes an IntOrString message: field 1 is the type, field 2 the integer, field 3 the string. */
 function intOrString(bytes: Uint8Array): number | string {
-  let isText = false
-  let number = 0
-  let text = ""
-  for (const field of fieldsOf(bytes)) {
-    if (field.number === 1) isText = field.value === 1n
-    if (field.number === 2) number = Number(field.value)
-    if (field.number === 3 && field.value instanceof Uint8Array) text = textOf(field.value)
-  }
-  return isText ? text : number
+  const fields = readFields(bytes)
+  return fields.get(1) === 1n ? textOf(fields.get(3)) : Number(fields.get(2) ?? 0)
 }

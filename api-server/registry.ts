@@ -1,5 +1,5 @@
 import type { ResourceDefinition } from "./definition.ts"
-import type { ServedKind } from "./kinds/kind.ts"
+import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
 import { type VersionConverter, createCustomKinds } from "./kinds/custom.ts"
 
@@ -34,9 +34,7 @@ export class KindRegistry {
   }
 
   ofKind(apiVersion: string, kind: string): ServedKind | undefined {
-    return this.kinds.find(
-      (row) => row.kind === kind && `${row.group === "" ? "" : `${row.group}/`}${row.version}` === apiVersion,
-    )
+    return this.kinds.find((row) => row.kind === kind && getApiVersion(row) === apiVersion)
   }
 
   define(definition: ResourceDefinition): readonly ServedKind[] {

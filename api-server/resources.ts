@@ -13,7 +13,14 @@ import {
 import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
 import { copyImmutableMetadata } from "./metadata.ts"
 import { generateName } from "./names.ts"
-import { getAtPath, cloneJson, type ObjectKey, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
+import {
+  getAtPath,
+  cloneJson,
+  type ObjectKey,
+  type KubeObject,
+  type ManagedFieldsEntry,
+  formatTimestamp,
+} from "./object.ts"
 import {
   alreadyExistsError,
   ApiError,
@@ -26,6 +33,7 @@ import {
   objectModifiedMessage,
   notFoundError,
   requiredField,
+  undecodableError,
 } from "./status.ts"
 import type { Store } from "./store.ts"
 
@@ -73,13 +81,7 @@ export class ResourceStore {
     const { object, unknown } = normalizeObject(kind, decoded)
     this.#report(target, unknown, undefined)
     this.#checkNamespace(target, object)
-    const nothing: KubeObject = {
-      ...cloneJson(kind.empty),
-      apiVersion: object.apiVersion,
-      kind: object.kind,
-      metadata: {},
-    }
-    const managed = updateManagedFields(nothing, object, this.#write(target))
+    const managed = updateManagedFields(createEmptyObject(kind), object, this.#write(target))
     return this.#insert(target, object, managed)
   }
 
@@ -110,7 +112,7 @@ export class ResourceStore {
     const decoded = decodeBody(kind, body)
     if (getAtPath(decoded, "metadata", "managedFields") !== undefined)
       throw badRequestError("metadata.managedFields must be nil")
-    const checked = normalizeObject(kind, decoded, { complete: false })
+    const checked = normalizeObject(kind, decoded, { shouldApplyDefaults: false })
     const applied = checked.object
     applied.metadata.name ??= target.name
     this.#matchUrl(target, applied)
@@ -119,13 +121,7 @@ export class ResourceStore {
     const write = this.#write(target)
     if (stored === undefined) {
       if (target.subresource !== "") throw notFoundError(kind, target.name)
-      const nothing: KubeObject = {
-        ...cloneJson(kind.empty),
-        apiVersion: applied.apiVersion,
-        kind: applied.kind,
-        metadata: {},
-      }
-      const merged = serverSideApply(nothing, applied, write, force)
+      const merged = serverSideApply(createEmptyObject(kind), applied, write, force)
       const { object } = normalizeObject(kind, merged)
       this.#checkNamespace(target, object)
       return { object: this.#insert(target, object, merged.metadata.managedFields ?? []), created: true }
@@ -164,7 +160,7 @@ export class ResourceStore {
     delete metadata.deletionGracePeriodSeconds
     delete metadata.generation
     metadata.uid = randomUUID()
-    metadata.creationTimestamp = this.#timestamp()
+    metadata.creationTimestamp = formatTimestamp(this.#nowMs())
     if (kind.rules.generation === true) metadata.generation = 1
     const ready = toStorageVersion(kind, withManagedFields(object, managed), (working) => {
       kind.rules.prepare?.(working, undefined, target.subresource)
@@ -182,9 +178,8 @@ export class ResourceStore {
 
   #replace(target: RequestTarget, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
     const { kind, name } = target
-    const early = !kind.custom
     const ready = toStorageVersion(kind, object, (working) => {
-      const before = early ? stored : old
+      const before = kind.custom ? old : stored
       kind.rules.prepare?.(working, before, target.subresource)
       const causes = validateObject(kind, working, before, target.subresource)
       if (causes.length > 0) throw invalidObjectError(kind, name, causes)
@@ -201,8 +196,7 @@ export class ResourceStore {
       this.#store.remove(toStoreKey(target), ready)
       return toServedVersion(kind, ready)
     }
-    const written = this.#store.put(toStoreKey(target), ready)
-    return toServedVersion(kind, written)
+    return toServedVersion(kind, this.#store.put(toStoreKey(target), ready))
   }
 
   #checkIdentity(target: RequestTarget, object: KubeObject, old: KubeObject, replace: boolean): void {
@@ -220,12 +214,8 @@ export class ResourceStore {
     }
     if (metadata.resourceVersion === undefined) {
       if (replace && kind.rules.versionedUpdate === true) {
-        throw invalidObjectError(
-          kind,
-          name,
-          [invalidValue("metadata.resourceVersion", 0, "must be specified for an update")],
-          "resource",
-        )
+        const cause = invalidValue("metadata.resourceVersion", 0, "must be specified for an update")
+        throw invalidObjectError(kind, name, [cause], "resource")
       }
     } else if (metadata.resourceVersion !== old.metadata.resourceVersion)
       throw conflictError(kind, name, objectModifiedMessage)
@@ -284,7 +274,7 @@ export class ResourceStore {
     const { kind } = target
     const text = `strict decoding error: ${texts.join(", ")}`
     if (patched !== undefined) throw invalidObjectError(kind, target.name, [invalidValue("patch", "", text)])
-    throw badRequestError(`${kind.kind} in version "${kind.version}" cannot be handled as a ${kind.kind}: ${text}`)
+    throw undecodableError(kind, text)
   }
 
   #write(target: RequestTarget): FieldManagerWrite {
@@ -294,7 +284,7 @@ export class ResourceStore {
       manager: target.manager,
       apiVersion: getApiVersion(kind),
       subresource,
-      time: this.#timestamp(),
+      time: formatTimestamp(this.#nowMs()),
       schema: kind.schema,
       ignored: subresource === "status" ? other : kind.rules.statusSubresource === true ? ["status"] : [],
     }
@@ -307,12 +297,13 @@ export class ResourceStore {
       name = generateName(base)
     return name
   }
-
-  #timestamp(): string {
-    return new Date(this.#nowMs()).toISOString().replace(/\.\d+Z$/, "Z")
-  }
 }
 
+function createEmptyObject(kind: ServedKind): KubeObject {
+  return { ...cloneJson(kind.empty), apiVersion: getApiVersion(kind), kind: kind.kind, metadata: {} }
+}
+
+/** Returns the key of a request's object. The namespace of a cluster-scoped kind is ignored. */
 export function toStoreKey(target: Pick<RequestTarget, "kind" | "namespace" | "name">): ObjectKey {
   const { kind, namespace, name } = target
   return { storageKey: kind.storageKey, namespace: kind.namespaced ? namespace : "", name }

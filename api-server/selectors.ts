@@ -13,7 +13,8 @@ const labelName = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-
  */
 export function parseLabelSelector(text: string): ObjectPredicate {
   if (text.trim() === "") return all
-  const matches = splitOutsideBrackets(text).map((part) => labelRequirement(part.trim(), text))
+  // Commas inside parentheses separate values, not requirements.
+  const matches = text.split(/,(?![^()]*\))/).map((part) => labelRequirement(part.trim(), text))
   return (object) => matches.every((match) => match(object.metadata.labels ?? {}))
 }
 
@@ -48,23 +49,6 @@ function checkedKey(key: string, whole: string): string {
     )
   }
   return key
-}
-
-function splitOutsideBrackets(text: string): string[] {
-  const parts: string[] = []
-  let depth = 0
-  let start = 0
-  for (let i = 0; i < text.length; i++) {
-    const letter = text[i]
-    if (letter === "(") depth++
-    else if (letter === ")") depth--
-    else if (letter === "," && depth === 0) {
-      parts.push(text.slice(start, i))
-      start = i + 1
-    }
-  }
-  parts.push(text.slice(start))
-  return parts
 }
 
 /**

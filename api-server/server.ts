@@ -29,13 +29,11 @@ export interface EmbeddedApiOptions {
   readonly seeds?: readonly JsonObject[]
   /** A JSON file in which the objects are saved across restarts. */
   readonly persistTo?: string
-  readonly persistIntervalMs?: number
   /** The CIDRs of cluster IPs, primary family first. Two make the cluster dual-stack. Default 10.96.0.0/16. */
   readonly serviceCidrs?: readonly string[]
   readonly nodePorts?: readonly [number, number]
   /** Wall clock in ms since 1970, for timestamps and ages. */
   readonly nowMs?: () => number
-  readonly random?: () => number
   /** If set, requests must send this token as `Authorization: Bearer …`. */
   readonly bearerToken?: string
   /** The number of watch events that are kept for watches that start at an old revision. Default 10 000. */
@@ -47,7 +45,6 @@ export interface EmbeddedApiOptions {
   /** How long Kubernetes Events are kept. Default one hour. `maxEvents` limits their number, by default to 10 000. */
   readonly eventSeconds?: number
   readonly maxEvents?: number
-  readonly chaos?: Partial<FailureInjection>
 }
 
 export type ListenAddress = { readonly host?: string; readonly port?: number } | { readonly socket: string }
@@ -99,10 +96,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   const allocator = new ServiceAllocator(networks, options.nodePorts ?? [30_000, 32_767])
   const registry = new KindRegistry(createBuiltinKinds(allocator), options.conversions ?? {})
   const resources = new ResourceStore(store, nowMs)
-  const persistence =
-    options.persistTo === undefined
-      ? undefined
-      : new StorePersistence(store, options.persistTo, options.persistIntervalMs ?? 200)
+  const persistence = options.persistTo === undefined ? undefined : new StorePersistence(store, options.persistTo)
 
   const expiry = new EventExpiry(store, nowMs, {
     seconds: options.eventSeconds ?? 3600,
@@ -118,15 +112,15 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
     persistence?.changed()
   })
 
-  function followDefinition(name: string, now: KubeObject | undefined): void {
+  function followDefinition(crdName: string, now: KubeObject | undefined): void {
     if (now !== undefined) {
       if (validateDefinition(now).length === 0) registry.define(now as unknown as ResourceDefinition)
       return
     }
-    for (const kind of registry.remove(name)) {
+    for (const kind of registry.remove(crdName)) {
       for (const object of store.list(kind.storageKey)) {
-        const { namespace = "", name: objectName = "" } = object.metadata
-        store.remove({ storageKey: kind.storageKey, namespace, name: objectName })
+        const { namespace = "", name = "" } = object.metadata
+        store.remove({ storageKey: kind.storageKey, namespace, name })
       }
     }
   }
@@ -147,13 +141,12 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   store.history.compact(store.revision)
 
   const handlers = new ResourceHandlers(store, resources, nowMs)
-  const chaos: FailureInjection = { ...createFailureInjection(), ...options.chaos }
+  const chaos = createFailureInjection()
   const shared = {
     store,
     registry,
     handlers,
     chaos,
-    random: options.random ?? Math.random,
     bearerToken: options.bearerToken,
     bookmarkIntervalMs: options.bookmarkIntervalMs ?? 60_000,
     watchBufferBytes: options.watchBufferBytes ?? 16 * 1024 * 1024,

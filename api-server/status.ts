@@ -39,39 +39,32 @@ export function formatResourceName(kind: ServedKind): string {
   return kind.group === "" ? kind.resource : `${kind.resource}.${kind.group}`
 }
 
-const group = (kind: ServedKind): JsonObject => (kind.group === "" ? {} : { group: kind.group })
+/** Builds the `details` of a Status about one object. */
+export const buildStatusDetails = (kind: ServedKind, name: string, more: JsonObject = {}): JsonObject =>
+  omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...more })
 
 export function badRequestError(message: string): ApiError {
   return new ApiError(400, "BadRequest", message)
 }
 
+/** Creates the 400 error for a body that cannot be decoded as this kind. */
+export function undecodableError({ kind, version }: Pick<ServedKind, "kind" | "version">, reason: string): ApiError {
+  return badRequestError(`${kind} in version "${version}" cannot be handled as a ${kind}: ${reason}`)
+}
+
 export function notFoundError(kind: ServedKind, name: string): ApiError {
-  return new ApiError(404, "NotFound", `${formatResourceName(kind)} "${name}" not found`, {
-    name,
-    ...group(kind),
-    kind: kind.resource,
-  })
+  const message = `${formatResourceName(kind)} "${name}" not found`
+  return new ApiError(404, "NotFound", message, buildStatusDetails(kind, name))
 }
 
 export function alreadyExistsError(kind: ServedKind, name: string): ApiError {
-  return new ApiError(409, "AlreadyExists", `${formatResourceName(kind)} "${name}" already exists`, {
-    name,
-    ...group(kind),
-    kind: kind.resource,
-  })
+  const message = `${formatResourceName(kind)} "${name}" already exists`
+  return new ApiError(409, "AlreadyExists", message, buildStatusDetails(kind, name))
 }
 
 export function conflictError(kind: ServedKind, name: string, reason: string): ApiError {
-  return new ApiError(
-    409,
-    "Conflict",
-    `Operation cannot be fulfilled on ${formatResourceName(kind)} "${name}": ${reason}`,
-    {
-      name,
-      ...group(kind),
-      kind: kind.resource,
-    },
-  )
+  const message = `Operation cannot be fulfilled on ${formatResourceName(kind)} "${name}": ${reason}`
+  return new ApiError(409, "Conflict", message, buildStatusDetails(kind, name))
 }
 
 export const objectModifiedMessage =
@@ -81,14 +74,10 @@ export function forbiddenError(
   kind: ServedKind,
   name: string,
   reason: string,
-  causes: readonly StatusCause[] = [],
+  causes?: readonly StatusCause[],
 ): ApiError {
-  return new ApiError(403, "Forbidden", `${formatResourceName(kind)} "${name}" is forbidden: ${reason}`, {
-    name,
-    ...group(kind),
-    kind: kind.resource,
-    ...(causes.length === 0 ? {} : { causes }),
-  })
+  const message = `${formatResourceName(kind)} "${name}" is forbidden: ${reason}`
+  return new ApiError(403, "Forbidden", message, buildStatusDetails(kind, name, { causes }))
 }
 
 /** Creates a 422 error. `named` selects whether the message names the kind or the resource. */
@@ -105,17 +94,8 @@ export function invalidObjectError(
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))
   const unique = [...new Set(texts)]
   const text = unique.length === 1 ? unique[0] : `[${unique.join(", ")}]`
-  return new ApiError(
-    422,
-    "Invalid",
-    `${full} "${name}" is invalid: ${text}`,
-    omitUndefined({
-      name,
-      group: group || undefined,
-      kind: word,
-      causes,
-    }),
-  )
+  const details = omitUndefined<JsonObject>({ name, group: group || undefined, kind: word, causes })
+  return new ApiError(422, "Invalid", `${full} "${name}" is invalid: ${text}`, details)
 }
 
 /** Creates a 422 error for invalid request options, such as `PatchOptions`. */
@@ -166,9 +146,7 @@ export const requiredField = (field: string, detail = ""): StatusCause => ({
 
 /** Formats an invalid value as kube-apiserver does in error messages. */
 export function formatErrorValue(value: unknown): string {
-  return typeof value === "string" || Array.isArray(value) || (typeof value === "object" && value !== null)
-    ? stringifyExactJson(value)
-    : String(value)
+  return typeof value === "string" || typeof value === "object" ? stringifyExactJson(value) : String(value)
 }
 
 export const invalidValue = (field: string, value: unknown, detail: string): StatusCause => ({

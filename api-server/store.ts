@@ -1,5 +1,5 @@
 import { WatchHistory, type StoreEvent } from "./history.ts"
-import type { ObjectKey, KubeObject } from "./object.ts"
+import { type ObjectKey, type KubeObject, getObjectPath } from "./object.ts"
 
 export interface StoreDump {
   readonly revision: number
@@ -36,7 +36,7 @@ export class Store {
   }
 
   get(key: ObjectKey): KubeObject | undefined {
-    return this.#objects.get(key.storageKey)?.get(pathOf(key))
+    return this.#objects.get(key.storageKey)?.get(getObjectPath(key))
   }
 
   hasUid(uid: string): boolean {
@@ -67,11 +67,11 @@ export class Store {
   listAt(storageKey: string, namespace: string, revision: number): KubeObject[] | undefined {
     const events = this.history.since(revision)
     if (events === undefined) return undefined
-    const objects = new Map(this.list(storageKey, namespace).map((object) => [pathOfObject(object), object]))
-    for (const event of [...events].reverse()) {
+    const objects = new Map(this.list(storageKey, namespace).map((object) => [getObjectPath(object.metadata), object]))
+    for (const event of events.toReversed()) {
       if (event.key.storageKey !== storageKey || (namespace !== "" && event.key.namespace !== namespace)) continue
-      if (event.old === undefined) objects.delete(pathOf(event.key))
-      else objects.set(pathOf(event.key), event.old)
+      if (event.old === undefined) objects.delete(getObjectPath(event.key))
+      else objects.set(getObjectPath(event.key), event.old)
     }
     return [...objects].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, object]) => object)
   }
@@ -80,14 +80,7 @@ export class Store {
   put(key: ObjectKey, object: KubeObject): KubeObject {
     const old = this.get(key)
     const stored = this.#stamped(object)
-    let objects = this.#objects.get(key.storageKey)
-    if (objects === undefined) {
-      objects = new Map()
-      this.#objects.set(key.storageKey, objects)
-    }
-    objects.set(pathOf(key), stored)
-    if (old === undefined) this.#count++
-    if (stored.metadata.uid !== undefined) this.#uids.add(stored.metadata.uid)
+    this.#set(key, stored)
     this.#emit({ type: old === undefined ? "ADDED" : "MODIFIED", key, object: stored, old })
     return stored
   }
@@ -96,7 +89,7 @@ export class Store {
   remove(key: ObjectKey, last?: KubeObject): KubeObject | undefined {
     const old = this.get(key)
     if (old === undefined) return undefined
-    this.#objects.get(key.storageKey)?.delete(pathOf(key))
+    this.#objects.get(key.storageKey)?.delete(getObjectPath(key))
     this.#count--
     if (old.metadata.uid !== undefined) this.#uids.delete(old.metadata.uid)
     const stored = this.#stamped(last ?? old)
@@ -120,15 +113,16 @@ export class Store {
     this.#objects.clear()
     this.#uids.clear()
     this.#count = 0
-    for (const { key, object } of dump.objects) {
-      const objects = this.#objects.get(key.storageKey) ?? new Map<string, KubeObject>()
-      objects.set(pathOf(key), object)
-      this.#objects.set(key.storageKey, objects)
-      this.#count++
-      if (object.metadata.uid !== undefined) this.#uids.add(object.metadata.uid)
-    }
+    for (const { key, object } of dump.objects) this.#set(key, object)
     this.#revision = Math.max(dump.revision, this.#revision)
     this.history.compact(this.#revision)
+  }
+
+  #set(key: ObjectKey, object: KubeObject): void {
+    if (this.get(key) === undefined) this.#count++
+    const objects = this.#objects.get(key.storageKey) ?? new Map<string, KubeObject>()
+    this.#objects.set(key.storageKey, objects.set(getObjectPath(key), object))
+    if (object.metadata.uid !== undefined) this.#uids.add(object.metadata.uid)
   }
 
   #stamped(object: KubeObject): KubeObject {
@@ -139,12 +133,4 @@ export class Store {
   #emit(event: Omit<StoreEvent, "revision">): void {
     this.history.append({ ...event, revision: this.#revision })
   }
-}
-
-function pathOf(key: ObjectKey): string {
-  return `${key.namespace}/${key.name}`
-}
-
-function pathOfObject(object: KubeObject): string {
-  return `${object.metadata.namespace ?? ""}/${object.metadata.name ?? ""}`
 }

@@ -1,5 +1,5 @@
 import { applyMergePatch } from "./patch/merge.ts"
-import { getAtPath, isObject, type JsonObject, type KubeObject } from "./object.ts"
+import { getAtPath, isObject, type JsonObject, type KubeObject, formatTimestamp } from "./object.ts"
 import { badRequestError } from "./status.ts"
 
 /** The implemented subresources. Others, such as `exec`, appear in discovery and get 405. */
@@ -30,8 +30,8 @@ export function applyScale(object: KubeObject, change: unknown): KubeObject {
   const resourceVersion = getAtPath(change, "metadata", "resourceVersion")
   return {
     ...object,
-    metadata: { ...object.metadata, ...(typeof resourceVersion === "string" && { resourceVersion }) },
-    spec: { ...(isObject(object["spec"]) ? object["spec"] : {}), replicas },
+    metadata: typeof resourceVersion === "string" ? { ...object.metadata, resourceVersion } : object.metadata,
+    spec: { ...object.spec, replicas },
   }
 }
 
@@ -45,11 +45,11 @@ export function issueToken(account: KubeObject, request: JsonObject, nowMs: numb
   const { namespace, name, uid } = account.metadata
   return {
     ...request,
-    metadata: { name, namespace, creationTimestamp: new Date(nowMs).toISOString().replace(/\.\d+/, "") },
+    metadata: { name, namespace, creationTimestamp: formatTimestamp(nowMs) },
     spec: { ...(isObject(request["spec"]) ? request["spec"] : {}), expirationSeconds },
     status: {
       token: `${namespace}.${name}.${uid}`,
-      expirationTimestamp: new Date(nowMs + expirationSeconds * 1000).toISOString().replace(/\.\d+/, ""),
+      expirationTimestamp: formatTimestamp(nowMs + expirationSeconds * 1000),
     },
   }
 }

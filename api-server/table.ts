@@ -23,21 +23,17 @@ export function buildTableResponse(
   },
 ): JsonObject {
   const columns = columnsOf(kind)
+  const embed = (object: KubeObject) => {
+    if (options.include === "None") return undefined
+    return options.include === "Object" ? object : toPartialObjectMetadata(object, options.version)
+  }
   return {
     kind: "Table",
     apiVersion: `meta.k8s.io/${options.version}`,
     metadata: options.metadata,
     columnDefinitions: options.columns ? columns.map((column) => omit(column, "cell")) : null,
     rows: rows.map((object) =>
-      omitUndefined({
-        cells: columns.map((column) => column.cell(object, options.nowMs)),
-        object:
-          options.include === "None"
-            ? undefined
-            : options.include === "Object"
-              ? object
-              : toPartialObjectMetadata(object, options.version),
-      }),
+      omitUndefined({ cells: columns.map((column) => column.cell(object, options.nowMs)), object: embed(object) }),
     ),
   }
 }

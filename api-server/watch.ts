@@ -106,19 +106,15 @@ function relay(
   else if (before) {
     // Send the last matching state with the current revision.
     const { resourceVersion } = event.object.metadata
-    const previous = event.type === "DELETED" ? event.object : event.old
-    const metadata = { ...previous?.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) }
-    send("DELETED", { ...(previous ?? event.object), metadata })
+    const previous = event.type === "DELETED" ? event.object : (event.old ?? event.object)
+    send("DELETED", { ...previous, metadata: omitUndefined({ ...previous.metadata, resourceVersion }) })
   }
 }
 
-function isTrue(text: string | null): boolean {
-  return text === "true" || text === "1"
-}
+const isTrue = (text: string | null): boolean => text === "true" || text === "1"
 
-export function isWatch(query: URLSearchParams): boolean {
-  return isTrue(query.get("watch"))
-}
+/** Returns true if the query of a list request asks for a watch. */
+export const isWatch = (query: URLSearchParams): boolean => isTrue(query.get("watch"))
 
 function timeoutIn(query: URLSearchParams): number {
   const text = query.get("timeoutSeconds") ?? ""

@@ -4,6 +4,14 @@ export function setOrDelete<Key, Value>(map: Map<Key, Value>, key: Key, value: V
   else map.set(key, value)
 }
 
+/** Stores an entry as the most recent one, and evicts the oldest if the map then exceeds `maxSize`. */
+export function setMostRecent<Value>(map: Map<string, Value>, key: string, value: Value, maxSize: number): void {
+  map.delete(key)
+  map.set(key, value)
+  const [oldest] = map.keys()
+  if (map.size > maxSize && oldest !== undefined) map.delete(oldest)
+}
+
 /** Empties a set and returns its former elements. */
 export function takeSetValues<Value>(set: Set<Value>): readonly Value[] {
   const values = [...set]

@@ -1,6 +1,9 @@
 /** Escapes control and bidirectional characters in untrusted text as JSON does (`\u001b`). Keeps line breaks and tabs. */
 export const escapeControlCharacters = (text: string): string =>
-  text.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`)
+  text.replace(
+    /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  )
 
 /** Truncates `text` to `length` characters and appends the number of omitted characters. */
 export const truncateText = (text: string, length: number): string =>

@@ -8,6 +8,7 @@ import {
   matchesAnySelector,
   findDuplicateSelector,
   validateSelector,
+  isEmptyOrMatchesAny,
 } from "./selector.ts"
 
 /** The selectors that L2Advertisement and BGPAdvertisement share. */
@@ -41,11 +42,10 @@ export function selectNodes(
 ): Set<string> {
   const selectors = spec.nodeSelectors ?? []
   for (const selector of selectors) {
-    const error = badSelector(selector)
+    const error = describeInvalidSelector(selector)
     if (error !== undefined) addError("nodeSelectors", `${error}\nfailed to parse node selector for ${name}`)
   }
-  const chosen = selectors.length === 0 ? nodes : nodes.filter(({ labels }) => matchesAnySelector(selectors, labels))
-  return new Set(chosen.map((node) => node.name))
+  return new Set(nodes.filter(({ labels }) => isEmptyOrMatchesAny(selectors, labels)).map((node) => node.name))
 }
 
 /** Adds an error for each invalid Service selector, and returns all of them in canonical order. */
@@ -76,7 +76,7 @@ export function selectPools(
   const { ipAddressPools = [], ipAddressPoolSelectors = [] } = spec
   if (ipAddressPools.length + ipAddressPoolSelectors.length === 0) return [...pools.values()]
   for (const selector of ipAddressPoolSelectors) {
-    const error = badSelector(selector)
+    const error = describeInvalidSelector(selector)
     if (error !== undefined) addError("ipAddressPoolSelectors", error)
   }
   const named = ipAddressPools.flatMap((name) => pools.get(name) ?? [])
@@ -84,7 +84,8 @@ export function selectPools(
   return [...new Set([...named, ...labelled])]
 }
 
-const badSelector = (selector: LabelSelector): string | undefined => {
+/** Returns MetalLB's error message for an invalid selector, or undefined if it is valid. */
+export const describeInvalidSelector = (selector: LabelSelector): string | undefined => {
   const error = validateSelector(selector)
   return error === undefined ? undefined : `${error}\ninvalid label selector ${formatSelector(selector)}`
 }

@@ -125,27 +125,28 @@ function checkAgainstPool(
       "localPref",
       `invalid local preference ${advertisement.localPref}: local preferernce ${other.localPref} was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths`,
     )
-  for (const [name, of] of statedByAnnotation) {
-    const value = of(advertisement)
-    const against = overlapping.find((earlier) => of(earlier) !== undefined && of(earlier) !== value)
-    if (value === undefined || against === undefined) continue
-    const text = `invalid ${name} ${value}: advertisement ${against.name} sets ${of(against)} for the same routes`
+  for (const [attribute, annotation] of annotatedAttributes) {
+    const value = advertisement[attribute]
+    const conflicting = overlapping.find((earlier) => earlier[attribute] !== undefined && earlier[attribute] !== value)
+    if (value === undefined || conflicting === undefined) continue
+    const text = `invalid ${annotation} ${value}: advertisement ${conflicting.name} sets ${conflicting[attribute]} for the same routes`
     addError("metadata.annotations", text)
   }
 }
 
-const statedByAnnotation: readonly (readonly [string, (one: BGPAdvertisement) => number | undefined])[] = [
-  [`${apiGroup}/med`, ({ med }) => med],
-  [`${apiGroup}/as-path-prepend`, ({ prepend }) => prepend],
-]
+/** The route attributes that annotations set. Advertisements for the same route must agree on them. */
+const annotatedAttributes = [
+  ["med", `${apiGroup}/med`],
+  ["prepend", `${apiGroup}/as-path-prepend`],
+] as const
 
 /** Returns true if both advertisements can produce the same prefix for the same peer on the same node. */
 function overlaps(a: BGPAdvertisement, b: BGPAdvertisement, pool: ParsedPool): boolean {
   if (a.serviceSelectors.length > 0 || b.serviceSelectors.length > 0) return false
   const families = new Set(pool.blocks.map(({ family }) => family))
-  const v4 = !families.has("ipv4") || a.aggregationLength !== b.aggregationLength
-  const v6 = !families.has("ipv6") || a.aggregationLengthV6 !== b.aggregationLengthV6
-  if (v4 && v6) return false
+  const canShareIpv4 = families.has("ipv4") && a.aggregationLength === b.aggregationLength
+  const canShareIpv6 = families.has("ipv6") && a.aggregationLengthV6 === b.aggregationLengthV6
+  if (!canShareIpv4 && !canShareIpv6) return false
   if (a.peers.length > 0 && b.peers.length > 0 && new Set(a.peers).isDisjointFrom(new Set(b.peers))) return false
   return !a.nodes.isDisjointFrom(b.nodes)
 }

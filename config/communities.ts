@@ -32,12 +32,9 @@ export function parseCommunity(text: string): Result<Community, string> {
 function sections(parts: readonly string[], bits: 16 | 32, text: string): Result<number[], string> {
   const numbers: number[] = []
   for (const part of parts) {
-    const error = !/^\d+$/.test(part)
-      ? "invalid syntax"
-      : BigInt(part) >= 1n << BigInt(bits)
-        ? "value out of range"
-        : undefined
-    if (error !== undefined) {
+    const isDecimal = /^\d+$/.test(part)
+    if (!isDecimal || Number(part) >= 2 ** bits) {
+      const error = isDecimal ? "value out of range" : "invalid syntax"
       const cause = `strconv.ParseUint: parsing ${quoteGoString(part)}: ${error}`
       return err(
         `invalid community value: invalid section ${quoteGoString(part)} of community ${quoteGoString(text)}, err: ${quoteGoString(cause)}`,

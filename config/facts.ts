@@ -135,7 +135,7 @@ export interface SecretFacts {
   readonly password?: SecretText
 }
 
-/** The input of `compile`. The lists can be in any order. */
+/** The input of `compileConfiguration`. The lists can be in any order. */
 export interface ConfigurationFacts {
   readonly pools: readonly ResourceFacts<IPAddressPoolSpec>[]
   readonly l2Advertisements: readonly ResourceFacts<L2AdvertisementSpec>[]

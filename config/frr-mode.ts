@@ -5,17 +5,15 @@ import { parseDurationMs } from "../common/duration.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, ResourceFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { matchesAnySelector } from "./selector.ts"
+import { isEmptyOrMatchesAny } from "./selector.ts"
 import type { FrrPeerSettings } from "./snapshot.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
-/**
- * A constraint on two peers that share an FRR instance. `p` sorts after `q`. `broken` returns the error message, if
- * any.
- */
+/** A constraint on two peers that share an FRR instance. */
 interface PairRule {
   readonly field: keyof BGPPeerSpec
+  /** Returns the error message, or undefined if the peers are compatible. `p` sorts after `q`. */
   readonly broken: (p: BGPPeerSpec, q: BGPPeerSpec) => string | undefined
 }
 
@@ -80,9 +78,9 @@ export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Itera
 
 /** Returns true if a node matches both peers, or if no nodes are known. */
 function shareNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boolean {
-  const selects = ({ spec: { nodeSelectors = [] } }: PeerFacts, { labels }: NodeFacts) =>
-    nodeSelectors.length === 0 || matchesAnySelector(nodeSelectors, labels)
-  return nodes.length === 0 || nodes.some((node) => selects(p, node) && selects(q, node))
+  const isSelected = ({ labels }: NodeFacts) =>
+    [p, q].every(({ spec }) => isEmptyOrMatchesAny(spec.nodeSelectors ?? [], labels))
+  return nodes.length === 0 || nodes.some(isSelected)
 }
 
 /** Returns a peer's FRR settings. A missing timer is derived from the other one, as in MetalLB. */

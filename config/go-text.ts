@@ -33,7 +33,6 @@ function escaped(character: string): string {
 export const quoteGoList = (texts: readonly string[]): string => `[${texts.map(quoteGoString).join(" ")}]`
 
 type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
-const plain = (text: string): string => text
 
 const expressionWith = (print: (text: string) => string, { key, operator, values }: Expression): string =>
   `{${print(key)} ${print(operator)} [${(values ?? []).map(print).join(" ")}]}`
@@ -46,7 +45,7 @@ function selectorWith(print: (text: string) => string, selector: LabelSelector):
 }
 
 /** Formats a label selector like Go's `%v`: `{map[foo:bar] [{key In [a b]}]}`. */
-export const formatSelector = (selector: LabelSelector): string => selectorWith(plain, selector)
+export const formatSelector = (selector: LabelSelector): string => selectorWith(String, selector)
 /** Formats a label selector like Go's `%q`: `{map["foo":"bar"] []}`. */
 export const quoteSelector = (selector: LabelSelector): string => selectorWith(quoteGoString, selector)
 /** Formats a match expression like Go's `%q`: `{"key" "In" ["a" "b"]}`. */

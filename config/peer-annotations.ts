@@ -6,7 +6,7 @@ import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPPeerSpec, SecretFacts } from "./facts.ts"
 import type { AddError } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
-import type { Peer, PeerAuthentication, PeerImportSettings, PeerSession } from "./snapshot.ts"
+import type { Peer, PeerImportSettings, PeerSession } from "./snapshot.ts"
 
 type Annotations = Readonly<Record<string, string>>
 
@@ -65,10 +65,7 @@ function readBoolean(annotations: Annotations, name: string, addError: AddError)
   return text === "true"
 }
 
-const algorithms: readonly [PeerAuthentication["algorithm"], PeerAuthentication["algorithm"]] = [
-  "hmac-sha-1-96",
-  "aes-128-cmac-96",
-]
+const algorithms = ["hmac-sha-1-96", "aes-128-cmac-96"] as const
 
 /** Reads the TCP-AO settings (RFC 5925, RFC 5926). */
 function readAuthentication(
@@ -115,10 +112,7 @@ function oneOf<T extends string>(
   return found ?? values[0]
 }
 
-const actions: readonly [PeerImportSettings["beyondMaximum"], PeerImportSettings["beyondMaximum"]] = [
-  "warn",
-  "shutdown",
-]
+const actions = ["warn", "shutdown"] as const
 /** Upper bound of the prefix limit, because imported routes use memory here and in the kernel. */
 const maxImportLimit = 100_000
 const defaultMaximum = 1_000

@@ -1,6 +1,7 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
+import type { Pool } from "./snapshot.ts"
 import type { ValidationError } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 
@@ -14,6 +15,9 @@ export interface PeerReferenceTargets {
   /** The names of the BFD profiles. If the set is absent, references to them are not checked. */
   readonly profiles?: ReadonlySet<string>
 }
+
+/** The message for an unusable Secret. It is transient if the Secret does not exist yet. */
+type SecretError = Pick<ValidationError, "text" | "transient">
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
 export function validatePeerReferences(peer: PeerFacts, at: PeerReferenceTargets): ValidationError[] {
@@ -41,11 +45,11 @@ export function validatePeerReferences(peer: PeerFacts, at: PeerReferenceTargets
 function validateKeySecret(
   { annotations }: PeerFacts,
   { namespace, secrets }: PeerReferenceTargets,
-): { readonly text: string; readonly transient?: true } | undefined {
+): SecretError | undefined {
   const wanted = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (wanted === "" || secrets === undefined) return undefined
   const description = `${apiGroup}/tcp-ao-secret ${quoteGoString(namespace)}/${quoteGoString(wanted)}`
-  const secret = secrets.find((one) => one.name === wanted)
+  const secret = secrets.find((candidate) => candidate.name === wanted)
   if (secret === undefined) return { text: `${description}: there is no such Secret`, transient: true }
   if (secret.type !== "kubernetes.io/basic-auth")
     return { text: `${description}: its type must be "kubernetes.io/basic-auth"` }
@@ -57,11 +61,11 @@ function validateKeySecret(
 function validatePasswordSecret(
   { name, spec }: PeerFacts,
   { namespace, secrets }: PeerReferenceTargets,
-): { readonly text: string; readonly transient?: true } | undefined {
+): SecretError | undefined {
   const wanted = spec.passwordSecret?.name ?? ""
   // Setting both `password` and `passwordSecret` is reported elsewhere.
   if (wanted === "" || secrets === undefined || spec.password) return undefined
-  const secret = secrets.find((one) => one.name === wanted)
+  const secret = secrets.find((candidate) => candidate.name === wanted)
   if (secret === undefined)
     return {
       text: `secret ref not found for peer config ${quoteGoString(namespace)}/${quoteGoString(name)}`,
@@ -76,11 +80,7 @@ function validatePasswordSecret(
 
 /** Rejects BFD echo mode for peers that get an IPv6 pool, as MetalLB does. */
 export function validateEchoMode(
-  pools: Iterable<{
-    readonly name: string
-    readonly blocks: readonly { readonly family: string }[]
-    readonly bgpAdvertisements: readonly { readonly name: string; readonly peers: readonly string[] }[]
-  }>,
+  pools: Iterable<Pool>,
   peers: readonly PeerFacts[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
 ): ValidationError[] {

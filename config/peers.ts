@@ -1,12 +1,13 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
+import { describeInvalidSelector } from "./advertisements.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
-import { quoteGoString, formatSelector } from "./go-text.ts"
+import { quoteGoString } from "./go-text.ts"
 import { readPeerAnnotations } from "./peer-annotations.ts"
 import { readConnectSeconds, readPeerTimers } from "./peer-timers.ts"
 import type { SecretText } from "./secret-text.ts"
-import { findDuplicateSelector, validateSelector } from "./selector.ts"
+import { findDuplicateSelector } from "./selector.ts"
 import type { Peer, PeerSession } from "./snapshot.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
@@ -108,10 +109,8 @@ function checkNodeSelectors(name: string, selectors: NonNullable<BGPPeerSpec["no
   const repeat = findDuplicateSelector(selectors, "nodeSelectors")
   if (repeat !== undefined) addError("nodeSelectors", repeat)
   for (const selector of selectors) {
-    const error = validateSelector(selector)
-    if (error === undefined) continue
-    const inner = `${error}\ninvalid label selector ${formatSelector(selector)}`
-    addError("nodeSelectors", `${inner}\nfailed to convert peer ${name} node selector`)
+    const error = describeInvalidSelector(selector)
+    if (error !== undefined) addError("nodeSelectors", `${error}\nfailed to convert peer ${name} node selector`)
   }
 }
 

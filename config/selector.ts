@@ -130,7 +130,5 @@ export function canonicalizeSelector(selector: LabelSelector): string {
 const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : a > b ? 1 : 0)
 
 /** Returns true if any selector matches, or if the list is empty. */
-export const isEmptyOrMatchesAny = (
-  selectors: readonly LabelSelector[],
-  labels: Readonly<Record<string, string>>,
-): boolean => selectors.length === 0 || matchesAnySelector(selectors, labels)
+export const isEmptyOrMatchesAny = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
+  selectors.length === 0 || matchesAnySelector(selectors, labels)

@@ -43,9 +43,9 @@ const unowned = [
     "generation",
     "managedFields",
     "resourceVersion",
+    "deletionTimestamp",
+    "deletionGracePeriodSeconds",
   ].map((field) => ["f:metadata", `f:${field}`]),
-  ["f:metadata", "f:deletionTimestamp"],
-  ["f:metadata", "f:deletionGracePeriodSeconds"],
 ]
 
 /**

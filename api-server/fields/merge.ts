@@ -16,7 +16,7 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
     return result
   }
   if (!Array.isArray(live) || !Array.isArray(applied)) return cloneJson(applied)
-  const step = (item: unknown) => (isObject(item) ? toItemPathElement(schema, item) : toValuePathElement(item))
+  const step = (item: unknown) => toPathElement(schema, item)
   const own = new Map(applied.map((item: unknown) => [step(item), item]))
   const kept = live.map((item: unknown) => {
     const wanted = own.get(step(item))
@@ -37,18 +37,14 @@ export function removeFields(
   if (shape === "map" && isObject(value)) {
     const result: JsonObject = {}
     for (const [key, item] of Object.entries(value)) {
-      const left = remaining(
-        getFieldSchema(schema, key),
-        item,
-        removed.children.get(`f:${key}`),
-        kept?.children.get(`f:${key}`),
-      )
+      const step = `f:${key}`
+      const left = remaining(getFieldSchema(schema, key), item, removed.children.get(step), kept?.children.get(step))
       if (left !== undefined) setField(result, key, left)
     }
     return result
   }
   if (!Array.isArray(value) || shape === "atomic") return value
-  const step = (item: unknown) => (isObject(item) ? toItemPathElement(schema, item) : toValuePathElement(item))
+  const step = (item: unknown) => toPathElement(schema, item)
   return value
     .map((item: unknown) =>
       remaining(schema?.items, item, removed.children.get(step(item)), kept?.children.get(step(item))),
@@ -71,3 +67,6 @@ function remaining(
   }
   return removeFields(schema, value, removed, kept)
 }
+
+const toPathElement = (schema: OpenApiSchema | undefined, item: unknown): string =>
+  isObject(item) ? toItemPathElement(schema, item) : toValuePathElement(item)

@@ -24,14 +24,9 @@ export class FieldSet {
   }
 
   union(other: FieldSet): FieldSet {
-    const result = this.#clone()
-    result.#add(other)
-    return result
-  }
-
-  #clone(): FieldSet {
     const result = new FieldSet()
     result.#add(this)
+    result.#add(other)
     return result
   }
 
@@ -69,11 +64,11 @@ export class FieldSet {
   /** Returns a copy without the subtree at `path`. */
   without(path: readonly string[]): FieldSet {
     const [step, ...rest] = path
-    const result = this.#clone()
-    if (step === undefined) return new FieldSet()
-    const child = result.children.get(step)
-    if (child === undefined) return result
-    const left = rest.length === 0 ? new FieldSet() : child.without(rest)
+    const result = new FieldSet()
+    if (step === undefined) return result
+    result.#add(this)
+    const left = this.children.get(step)?.without(rest)
+    if (left === undefined) return result
     if (left.empty) result.children.delete(step)
     else result.children.set(step, left)
     return result

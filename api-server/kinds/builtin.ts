@@ -14,7 +14,6 @@ const allVerbs = ["create", "delete", "deletecollection", "get", "list", "patch"
 
 interface Details {
   readonly short?: string
-  readonly singular?: string
   readonly categories?: string
   readonly subresources?: string
   readonly verbs?: readonly string[]
@@ -25,9 +24,7 @@ interface Details {
   readonly storageKey?: string
 }
 
-function words(text: string | undefined): string[] {
-  return text === undefined || text === "" ? [] : text.split(" ")
-}
+const words = (text: string | undefined): string[] => text?.split(" ") ?? []
 
 type Row = (kind: string, resource: string, details?: Details) => ServedKind
 
@@ -39,7 +36,7 @@ function rowsOf(group: string, version: string, namespaced: boolean): Row {
       kind,
       listKind: `${kind}List`,
       resource,
-      singular: details.singular ?? kind.toLowerCase(),
+      singular: kind.toLowerCase(),
       namespaced,
       shortNames: words(details.short),
       categories: words(details.categories),
@@ -84,11 +81,7 @@ function core(allocator: ServiceAllocator): ServedKind[] {
   const cluster = rowsOf("", "v1", false)
   return [
     row("Binding", "bindings", create),
-    cluster("ComponentStatus", "componentstatuses", {
-      short: "cs",
-      verbs: ["get", "list"],
-      singular: "componentstatus",
-    }),
+    cluster("ComponentStatus", "componentstatuses", { short: "cs", verbs: ["get", "list"] }),
     row("ConfigMap", "configmaps", {
       short: "cm",
       schema: schemas.configMapSchema,
@@ -174,12 +167,7 @@ function workloadKinds(): ServedKind[] {
   const apps = rowsOf("apps", "v1", true)
   const all: Details = { ...status, categories: "all" }
   const scaled: Details = { ...all, subresources: "scale status" }
-  const autoscaler: Details = {
-    ...all,
-    short: "hpa",
-    columns: workloads.autoscalerColumns,
-    storageKey: "autoscaling/horizontalpodautoscalers",
-  }
+  const autoscaler: Details = { ...all, short: "hpa", columns: workloads.autoscalerColumns }
   const batch = rowsOf("batch", "v1", true)
   return [
     apps("ControllerRevision", "controllerrevisions"),

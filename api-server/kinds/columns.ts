@@ -16,8 +16,8 @@ export const defineColumn = (name: string, cell: CellRenderer, type = "string", 
 export const defineWideColumn = (name: string, cell: CellRenderer, type = "string"): TableColumn =>
   defineColumn(name, cell, type, 1)
 export const orNone = (text: string): string => (text === "" ? "<none>" : text)
-const orUnknown = (text: string): string => (text === "" ? "<unknown>" : text)
-const field =
+/** Returns a renderer for the string at a path. */
+export const renderString =
   (...path: readonly (string | number)[]): CellRenderer =>
   (object) =>
     getStringAt(object, ...path)
@@ -71,7 +71,7 @@ function servicePorts(object: KubeObject): string {
 
 export const serviceColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Type", field("spec", "type")),
+  defineColumn("Type", renderString("spec", "type")),
   defineColumn("Cluster-IP", (object) => orNone(getStringAt(object, "spec", "clusterIP"))),
   defineColumn("External-IP", externalAddresses),
   defineColumn("Port(s)", servicePorts),
@@ -98,24 +98,21 @@ function nodeRoles(object: KubeObject): string {
 
 const nodeAddress =
   (type: string): CellRenderer =>
-  (object) =>
-    orNone(
-      getStringAt(
-        getArrayAt(object, "status", "addresses").find((entry) => getStringAt(entry, "type") === type),
-        "address",
-      ),
-    )
+  (object) => {
+    const entry = getArrayAt(object, "status", "addresses").find((address) => getStringAt(address, "type") === type)
+    return orNone(getStringAt(entry, "address"))
+  }
 const nodeInfo =
   (name: string): CellRenderer =>
   (object) =>
-    orUnknown(getStringAt(object, "status", "nodeInfo", name))
+    getStringAt(object, "status", "nodeInfo", name) || "<unknown>"
 
 export const nodeColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Status", nodeStatus),
   defineColumn("Roles", nodeRoles),
   ageColumn,
-  defineColumn("Version", field("status", "nodeInfo", "kubeletVersion")),
+  defineColumn("Version", renderString("status", "nodeInfo", "kubeletVersion")),
   defineWideColumn("Internal-IP", nodeAddress("InternalIP")),
   defineWideColumn("External-IP", nodeAddress("ExternalIP")),
   defineWideColumn("OS-Image", nodeInfo("osImage")),
@@ -130,7 +127,7 @@ function shortened(items: readonly string[]): string {
 
 export const endpointSliceColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("AddressType", field("addressType")),
+  defineColumn("AddressType", renderString("addressType")),
   defineColumn("Ports", (object) => {
     const ports = getArrayAt(object, "ports").map((port) => formatValue(getAtPath(port, "port") ?? "*"))
     return shortened(ports)
@@ -173,14 +170,10 @@ export const podColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Ready", podReady),
   defineColumn("Status", podStatus),
-  defineColumn("Restarts", (object) =>
-    formatValue(
-      getArrayAt(object, "status", "containerStatuses").reduce<number>(
-        (sum, state) => sum + Number(getAtPath(state, "restartCount") ?? 0),
-        0,
-      ),
-    ),
-  ),
+  defineColumn("Restarts", (object) => {
+    const containers = getArrayAt(object, "status", "containerStatuses")
+    return String(containers.reduce<number>((sum, state) => sum + Number(getAtPath(state, "restartCount") ?? 0), 0))
+  }),
   ageColumn,
   defineWideColumn("IP", (object) => orNone(getStringAt(object, "status", "podIP"))),
   defineWideColumn("Node", (object) => orNone(getStringAt(object, "spec", "nodeName"))),
@@ -190,23 +183,23 @@ export const podColumns: readonly TableColumn[] = [
 
 export const namespaceColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Status", field("status", "phase")),
+  defineColumn("Status", renderString("status", "phase")),
   ageColumn,
 ]
 
 const count =
   (...fields: readonly string[]): CellRenderer =>
   (object) =>
-    fields.reduce((sum, name) => sum + (isObject(object[name]) ? Object.keys(object[name]).length : 0), 0)
+    String(fields.reduce((sum, name) => sum + (isObject(object[name]) ? Object.keys(object[name]).length : 0), 0))
 export const configMapColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Data", (o, n) => formatValue(count("data", "binaryData")(o, n))),
+  defineColumn("Data", count("data", "binaryData")),
   ageColumn,
 ]
 export const secretColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Type", field("type")),
-  defineColumn("Data", (o, n) => formatValue(count("data")(o, n))),
+  defineColumn("Type", renderString("type")),
+  defineColumn("Data", count("data")),
   ageColumn,
 ]
 export const serviceAccountColumns: readonly TableColumn[] = [
@@ -216,7 +209,7 @@ export const serviceAccountColumns: readonly TableColumn[] = [
 ]
 export const leaseColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Holder", field("spec", "holderIdentity")),
+  defineColumn("Holder", renderString("spec", "holderIdentity")),
   ageColumn,
 ]
 export const definitionColumns: readonly TableColumn[] = [
@@ -226,22 +219,19 @@ export const definitionColumns: readonly TableColumn[] = [
 
 function lastSeen(object: KubeObject, nowMs: number): string {
   const series = getStringAt(object, "series", "lastObservedTime")
-  return formatAge(
-    series || getStringAt(object, "lastTimestamp") || getStringAt(object, "eventTime") || undefined,
-    nowMs,
-  )
+  return formatAge(series || getStringAt(object, "lastTimestamp") || getStringAt(object, "eventTime"), nowMs)
 }
 
 export const eventColumns: readonly TableColumn[] = [
   defineColumn("Last Seen", lastSeen),
-  defineColumn("Type", field("type")),
-  defineColumn("Reason", field("reason")),
+  defineColumn("Type", renderString("type")),
+  defineColumn("Reason", renderString("reason")),
   defineColumn("Object", (object) => {
     const kind = getStringAt(object, "involvedObject", "kind").toLowerCase()
     const name = getStringAt(object, "involvedObject", "name")
     return name === "" ? kind : `${kind}/${name}`
   }),
-  defineWideColumn("Subobject", field("involvedObject", "fieldPath")),
+  defineWideColumn("Subobject", renderString("involvedObject", "fieldPath")),
   defineWideColumn("Source", (object) => {
     const component = getStringAt(object, "source", "component") || getStringAt(object, "reportingComponent")
     const host = getStringAt(object, "source", "host")
@@ -249,7 +239,7 @@ export const eventColumns: readonly TableColumn[] = [
   }),
   defineColumn("Message", (object) => getStringAt(object, "message").trim()),
   defineWideColumn("First Seen", (object, nowMs) =>
-    formatAge(getStringAt(object, "firstTimestamp") || getStringAt(object, "eventTime") || undefined, nowMs),
+    formatAge(getStringAt(object, "firstTimestamp") || getStringAt(object, "eventTime"), nowMs),
   ),
   defineWideColumn("Count", (object) =>
     formatValue(getAtPath(object, "series", "count") ?? getAtPath(object, "count") ?? 1),

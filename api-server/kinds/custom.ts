@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServedDefinitionVersion, ResourceDefinition, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { metadataSchema } from "../schema/shape.ts"
-import type { ServedKind } from "./kind.ts"
+import type { ServedKind, KindRules } from "./kind.ts"
 import { preserveSpecOrStatus } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
@@ -13,26 +13,25 @@ const text: OpenApiSchema = { type: "string" }
 
 /** Returns one `ServedKind` for each served version of a CRD. Objects are stored in the storage version. */
 export function createCustomKinds(definition: ResourceDefinition, convert: VersionConverter | undefined): ServedKind[] {
-  const { group, versions } = definition.spec
+  const { versions } = definition.spec
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
   return versions
     .filter((version) => version.served)
-    .map((version) => customKind(definition, version, `${group}/${storage}`, storage, convert))
+    .map((version) => customKind(definition, version, storage, convert))
 }
 
 function customKind(
   definition: ResourceDefinition,
   version: ServedDefinitionVersion,
-  storageApiVersion: string,
   storage: string,
   convert: VersionConverter | undefined,
 ): ServedKind {
   const { group, names, scope } = definition.spec
   const apiVersion = `${group}/${version.name}`
   const hasStatus = version.subresources?.status !== undefined
-  const converted = (object: KubeObject, to: string, toApiVersion: string): KubeObject => ({
+  const converted = (object: KubeObject, to: string): KubeObject => ({
     ...(convert === undefined ? object : convert(object, to)),
-    apiVersion: toApiVersion,
+    apiVersion: `${group}/${to}`,
   })
   const warning = version.deprecationWarning ?? `${apiVersion} ${names.kind} is deprecated`
   return omitUndefined({
@@ -56,18 +55,14 @@ function customKind(
       { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
     ],
     deprecationWarning: version.deprecated === true ? warning : undefined,
-    rules: {
+    rules: omitUndefined<KindRules>({
       generation: true,
       versionedUpdate: true,
       statusSubresource: hasStatus,
-      ...(hasStatus ? { prepare: keepOtherHalves } : {}),
-      ...(version.name === storage
-        ? {}
-        : {
-            encode: (object) => converted(object, storage, storageApiVersion),
-            decode: (object) => converted(object, version.name, apiVersion),
-          }),
-    },
+      prepare: hasStatus ? keepOtherHalves : undefined,
+      encode: version.name === storage ? undefined : (object) => converted(object, storage),
+      decode: version.name === storage ? undefined : (object) => converted(object, version.name),
+    }),
   })
 }
 
@@ -86,11 +81,11 @@ function keepOtherHalves(object: KubeObject, old: KubeObject | undefined, subres
   for (const [key, value] of Object.entries(old)) {
     if (!["apiVersion", "kind", "status", "metadata"].includes(key)) object[key] = value
   }
-  object.metadata = {
+  object.metadata = omitUndefined({
     ...old.metadata,
-    ...(managedFields === undefined ? {} : { managedFields }),
-    ...(resourceVersion === undefined ? {} : { resourceVersion }),
-  }
+    managedFields: managedFields ?? old.metadata.managedFields,
+    resourceVersion: resourceVersion ?? old.metadata.resourceVersion,
+  })
 }
 
 function withMetadata(schema: OpenApiSchema | undefined): OpenApiSchema {

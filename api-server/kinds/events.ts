@@ -14,6 +14,8 @@ const names: readonly (readonly [v1: string, events: string])[] = [
   ["reportingComponent", "reportingController"],
 ]
 
+const coreNames = names.map(([v1, events]) => [events, v1] as const)
+
 function renamed(object: KubeObject, apiVersion: string, pairs: readonly (readonly [string, string])[]): KubeObject {
   const names = new Map(pairs)
   const fields = Object.entries(object).map(([key, value]) => [names.get(key) ?? key, value])
@@ -62,11 +64,6 @@ export const eventsGroupRules: KindRules = {
     ),
     reportingController: (event) => getStringAt(event, "reportingComponent"),
   },
-  encode: (event) =>
-    renamed(
-      event,
-      "v1",
-      names.map(([v1, events]) => [events, v1]),
-    ),
+  encode: (event) => renamed(event, "v1", coreNames),
   decode: (event) => renamed(event, "events.k8s.io/v1", names),
 }

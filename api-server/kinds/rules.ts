@@ -9,7 +9,7 @@ import {
   getArrayAt,
   getStringAt,
 } from "../object.ts"
-import { invalidValue, unsupportedValue, requiredField } from "../status.ts"
+import { invalidValue, unsupportedValue, requiredField, forbiddenField } from "../status.ts"
 import { validateDefinition } from "./definition-validation.ts"
 import type { KindRules } from "./kind.ts"
 
@@ -68,12 +68,9 @@ export const nodeRules: KindRules = {
   statusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
-    if (old !== undefined) {
-      preserveSpecOrStatus(node, old, subresource)
-      node.status = { ...cloneJson(emptyNodeStatus), ...node.status }
-      return
-    }
+    if (old !== undefined) preserveSpecOrStatus(node, old, subresource)
     node.status = { ...cloneJson(emptyNodeStatus), ...node.status }
+    if (old !== undefined) return
     // kube-apiserver's admission adds this taint to new nodes.
     const taints = getArrayAt(node, "spec", "taints")
     const notReady = { key: "node.kubernetes.io/not-ready", effect: "NoSchedule" }
@@ -131,15 +128,14 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause
   if (old?.["immutable"] === true) {
     for (const field of ["data", "binaryData", "immutable"]) {
       if (!isJsonEqual(object[field], old[field])) {
-        const message = "Forbidden: field is immutable when `immutable` is set"
-        out.push({ reason: "FieldValueForbidden", message, field })
+        out.push(forbiddenField(field, "field is immutable when `immutable` is set"))
       }
     }
   }
   return out
 }
 
-export const configMapRules: KindRules = { validate: checkKeys, createOnUpdate: false }
+export const configMapRules: KindRules = { validate: checkKeys }
 
 export const secretRules: KindRules = {
   defaults: (secret) => {
@@ -215,7 +211,6 @@ export const leaseRules: KindRules = {
 export const definitionRules: KindRules = {
   generation: true,
   statusSubresource: true,
-  deleteReturnsObject: false,
   defaults: (definition) => {
     const spec = (definition.spec ??= {})
     const conversion = (spec["conversion"] ??= { strategy: "None" })

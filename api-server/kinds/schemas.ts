@@ -11,17 +11,12 @@ const optional = (schema: OpenApiSchema): OpenApiSchema => ({ ...schema, nullabl
 const struct = (properties: Record<string, OpenApiSchema>): OpenApiSchema => ({ type: "object", properties })
 const texts: OpenApiSchema = { type: "object", additionalProperties: text }
 const list = (items: OpenApiSchema): OpenApiSchema => ({ type: "array", items })
-const keyed = (
-  keys: readonly string[],
-  items: OpenApiSchema,
-  patchKey: string | undefined = keys[0],
-): OpenApiSchema => ({
+const keyed = (keys: readonly string[], items: OpenApiSchema): OpenApiSchema => ({
   ...list(items),
   "x-kubernetes-list-type": "map",
   "x-kubernetes-list-map-keys": keys,
-  ...(patchKey === undefined
-    ? {}
-    : { "x-kubernetes-patch-merge-key": patchKey, "x-kubernetes-patch-strategy": "merge" }),
+  "x-kubernetes-patch-merge-key": keys[0],
+  "x-kubernetes-patch-strategy": "merge",
 })
 const whole = (schema: OpenApiSchema): OpenApiSchema => ({ ...schema, "x-kubernetes-map-type": "atomic" })
 const open: OpenApiSchema = { type: "object", "x-kubernetes-preserve-unknown-fields": true }

@@ -20,6 +20,17 @@ const portText = "must be between 1 and 65535, inclusive"
 const isPort = (value: unknown): boolean =>
   typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= 65_535
 
+/** Returns true for a ClusterIP Service without a cluster IP. */
+export const isHeadless = (service: KubeObject): boolean =>
+  getStringAt(service, "spec", "type") === "ClusterIP" && getStringAt(service, "spec", "clusterIP") === "None"
+
+/** Returns true if the Service can get traffic from outside the cluster, so that `externalTrafficPolicy` applies. */
+export function isExternallyAccessible(service: KubeObject): boolean {
+  const type = getStringAt(service, "spec", "type")
+  if (type === "ClusterIP") return getArrayAt(service, "spec", "externalIPs").length > 0
+  return type === "NodePort" || type === "LoadBalancer"
+}
+
 /** Validates the Service fields that matter to a load balancer, with kube-apiserver's messages. */
 export function validateService(
   service: KubeObject,
@@ -34,8 +45,7 @@ export function validateService(
   }
   const type = getStringAt(service, "spec", "type")
   const ports = getArrayAt(service, "spec", "ports").filter(isObject)
-  const headless = type === "ClusterIP" && getStringAt(service, "spec", "clusterIP") === "None"
-  if (ports.length === 0 && !headless && type !== "ExternalName") out.push(requiredField("spec.ports"))
+  if (ports.length === 0 && !isHeadless(service) && type !== "ExternalName") out.push(requiredField("spec.ports"))
   checkPorts(ports, type, nodePorts, out)
   oneOf(service, "sessionAffinity", ["ClientIP", "None"], out)
   oneOf(service, "type", ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"], out)
@@ -98,13 +108,12 @@ function checkPorts(
 
 function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): void {
   const policy = getAtPath(service, "spec", "externalTrafficPolicy")
-  const externalIps = getArrayAt(service, "spec", "externalIPs").length > 0
-  const external = type === "NodePort" || type === "LoadBalancer" || (type === "ClusterIP" && externalIps)
+  const isExternal = isExternallyAccessible(service)
   if (policy !== undefined) {
     const field = "spec.externalTrafficPolicy"
-    if (!external) out.push(invalidValue(field, policy, "may only be set for externally-accessible services"))
+    if (!isExternal) out.push(invalidValue(field, policy, "may only be set for externally-accessible services"))
     else if (policy !== "Cluster" && policy !== "Local") out.push(unsupportedValue(field, policy, ["Cluster", "Local"]))
-  } else if (external) out.push(requiredField("spec.externalTrafficPolicy"))
+  } else if (isExternal) out.push(requiredField("spec.externalTrafficPolicy"))
   oneOf(service, "internalTrafficPolicy", ["Cluster", "Local"], out)
   const health = getAtPath(service, "spec", "healthCheckNodePort")
   if (health !== undefined && !(type === "LoadBalancer" && policy === "Local")) {
@@ -192,9 +201,9 @@ function checkUpdate(service: KubeObject, old: KubeObject, type: string, out: St
     out.push(invalidValue("spec.clusterIPs[0]", now.length === 0 ? "" : now, "may not change once set"))
   }
   if (type === "LoadBalancer" && before === "LoadBalancer") {
-    const was = getAtPath(old, "spec", "loadBalancerClass")
-    const is = getAtPath(service, "spec", "loadBalancerClass")
-    if (!isJsonEqual(was, is)) out.push(invalidValue("spec.loadBalancerClass", is ?? null, "may not change once set"))
+    const loadBalancerClass = getAtPath(service, "spec", "loadBalancerClass")
+    if (!isJsonEqual(getAtPath(old, "spec", "loadBalancerClass"), loadBalancerClass))
+      out.push(invalidValue("spec.loadBalancerClass", loadBalancerClass ?? null, "may not change once set"))
   }
 }
 

@@ -13,7 +13,7 @@ import {
 import { ApiError, duplicateValue, invalidValue } from "../status.ts"
 import type { ServiceAllocator } from "./allocator.ts"
 import type { KindRules } from "./kind.ts"
-import { validateService } from "./service-validation.ts"
+import { validateService, isExternallyAccessible, isHeadless } from "./service-validation.ts"
 
 // Defaults, type-dependent fields and allocation for Services, as in kube-apiserver.
 
@@ -24,20 +24,15 @@ const hasNodePorts = (service: KubeObject): boolean =>
   typeOf(service) === "NodePort" ||
   (typeOf(service) === "LoadBalancer" && getAtPath(service, "spec", "allocateLoadBalancerNodePorts") !== false)
 const typeOf = (service: KubeObject): string => getStringAt(service, "spec", "type")
-const external = (service: KubeObject): boolean =>
-  typeOf(service) === "NodePort" ||
-  typeOf(service) === "LoadBalancer" ||
-  (typeOf(service) === "ClusterIP" && getArrayAt(service, "spec", "externalIPs").length > 0)
 const needsHealthPort = (service: KubeObject): boolean =>
   typeOf(service) === "LoadBalancer" && getStringAt(service, "spec", "externalTrafficPolicy") === "Local"
-const isHeadless = (service: KubeObject): boolean =>
-  typeOf(service) === "ClusterIP" && getStringAt(service, "spec", "clusterIP") === "None"
 
 const hasSelector = (service: KubeObject): boolean => {
   const selector = getAtPath(service, "spec", "selector")
   return isObject(selector) && Object.keys(selector).length > 0
 }
 
+/** Returns the rules of Services, which take their cluster IPs and node ports from `allocator`. */
 export function createServiceRules(allocator: ServiceAllocator): KindRules {
   return {
     defaults,
@@ -50,7 +45,7 @@ export function createServiceRules(allocator: ServiceAllocator): KindRules {
     statusSubresource: true,
     selectable: {
       "spec.clusterIP": (object) => getStringAt(object, "spec", "clusterIP"),
-      "spec.type": (object) => typeOf(object),
+      "spec.type": typeOf,
     },
   }
 }
@@ -74,7 +69,7 @@ function defaults(service: KubeObject): void {
     port["protocol"] ??= "TCP"
     port["targetPort"] ??= port["port"]
   }
-  if (external(service)) spec["externalTrafficPolicy"] ??= "Cluster"
+  if (isExternallyAccessible(service)) spec["externalTrafficPolicy"] ??= "Cluster"
   if (hasClusterIp(service)) spec["internalTrafficPolicy"] ??= "Cluster"
   if (typeOf(service) === "LoadBalancer") {
     spec["allocateLoadBalancerNodePorts"] ??= true
@@ -131,10 +126,8 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
       if (before?.["nodePort"] !== undefined) port["nodePort"] = before["nodePort"]
     }
   }
-  if (needsHealthPort(service) && needsHealthPort(old)) {
-    if (getAtPath(service, "spec", "healthCheckNodePort") === undefined)
-      copyFields(old, service, ["healthCheckNodePort"])
-  }
+  if (needsHealthPort(service) && needsHealthPort(old) && spec["healthCheckNodePort"] === undefined)
+    copyFields(old, service, ["healthCheckNodePort"])
 }
 
 function copyFields(from: KubeObject, to: KubeObject, fields: readonly string[]): void {
@@ -161,7 +154,7 @@ function dropForType(service: KubeObject, old: KubeObject): void {
     }
   }
   if (needsHealthPort(old) && !needsHealthPort(service)) drop("healthCheckNodePort")
-  if (external(old) && !external(service)) drop("externalTrafficPolicy")
+  if (isExternallyAccessible(old) && !isExternallyAccessible(service)) drop("externalTrafficPolicy")
   if (typeOf(old) === "LoadBalancer" && typeOf(service) !== "LoadBalancer") {
     drop("allocateLoadBalancerNodePorts")
     drop("loadBalancerClass")
@@ -222,13 +215,8 @@ function families(
   if (policy === "SingleStack" && wanted.length > 1) {
     const before = getAtPath(old, "spec", "ipFamilyPolicy")
     if (old === undefined || before === "SingleStack") {
-      return [
-        invalidValue(
-          "spec.ipFamilyPolicy",
-          policy,
-          "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified",
-        ),
-      ]
+      const text = "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified"
+      return [invalidValue("spec.ipFamilyPolicy", policy, text)]
     }
     wanted.length = 1
     if (clusterIps.length > 1) spec["clusterIPs"] = clusterIps.slice(0, 1)

@@ -8,6 +8,7 @@ import {
   nameColumn,
   orNone,
   defineWideColumn,
+  renderString,
 } from "./columns.ts"
 import type { TableColumn } from "./kind.ts"
 
@@ -17,22 +18,20 @@ const number =
   (...path: readonly (string | number)[]): CellRenderer =>
   (object) =>
     Number(getAtPath(object, ...path) ?? 0)
-const field =
-  (...path: readonly string[]): CellRenderer =>
-  (object) =>
-    getStringAt(object, ...path)
-const templateContainers =
-  (field: "name" | "image"): CellRenderer =>
-  (object) =>
-    getArrayAt(object, "spec", "template", "spec", "containers")
-      .map((container) => getStringAt(container, field))
-      .join(",")
+/** Defines the columns of the Pod template in the spec at `path`. */
+function defineTemplateColumns(...path: readonly string[]): TableColumn[] {
+  const render =
+    (field: string): CellRenderer =>
+    (object) =>
+      getArrayAt(object, ...path, "template", "spec", "containers")
+        .map((container) => getStringAt(container, field))
+        .join(",")
+  return [defineWideColumn("Containers", render("name")), defineWideColumn("Images", render("image"))]
+}
+
 const selector: CellRenderer = (object) =>
   formatLabels(getAtPath(object, "spec", "selector", "matchLabels") ?? getAtPath(object, "spec", "selector"))
-const template = [
-  defineWideColumn("Containers", templateContainers("name")),
-  defineWideColumn("Images", templateContainers("image")),
-]
+const template = defineTemplateColumns("spec")
 const selected = defineWideColumn("Selector", selector)
 const ofReplicas: CellRenderer = (object) =>
   `${Number(getAtPath(object, "status", "readyReplicas") ?? 0)}/${Number(getAtPath(object, "spec", "replicas") ?? 1)}`
@@ -87,15 +86,9 @@ export const autoscalerColumns: readonly TableColumn[] = [
   defineColumn("Replicas", (o) => formatValue(getAtPath(o, "status", "currentReplicas") ?? 0)),
   ageColumn,
 ]
-const jobTemplate =
-  (field: "name" | "image"): CellRenderer =>
-  (object) =>
-    getArrayAt(object, "spec", "jobTemplate", "spec", "template", "spec", "containers")
-      .map((container) => getStringAt(container, field))
-      .join(",")
 export const cronJobColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Schedule", field("spec", "schedule")),
+  defineColumn("Schedule", renderString("spec", "schedule")),
   defineColumn("Timezone", (object) => orNone(getStringAt(object, "spec", "timeZone"))),
   defineColumn("Suspend", (object) => getAtPath(object, "spec", "suspend") === true, "boolean"),
   defineColumn("Active", (object) => getArrayAt(object, "status", "active").length, "integer"),
@@ -103,8 +96,7 @@ export const cronJobColumns: readonly TableColumn[] = [
     orNone(formatAge(getAtPath(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
   ),
   ageColumn,
-  defineWideColumn("Containers", jobTemplate("name")),
-  defineWideColumn("Images", jobTemplate("image")),
+  ...defineTemplateColumns("spec", "jobTemplate", "spec"),
   defineWideColumn("Selector", () => "<none>"),
 ]
 export const jobColumns: readonly TableColumn[] = [

@@ -12,11 +12,8 @@ export function applyJsonPatch(target: unknown, patch: unknown): unknown {
     throw badRequestError("error decoding patch: json: cannot unmarshal object into Go value of type jsonpatch.Patch")
   }
   if (patch.length > MAX_OPERATIONS) {
-    throw new ApiError(
-      413,
-      "RequestEntityTooLarge",
-      `The allowed maximum operations in a JSON patch is ${MAX_OPERATIONS}, got ${patch.length}`,
-    )
+    const message = `The allowed maximum operations in a JSON patch is ${MAX_OPERATIONS}, got ${patch.length}`
+    throw new ApiError(413, "RequestEntityTooLarge", message)
   }
   let document = cloneJson(target)
   for (const operation of patch) {

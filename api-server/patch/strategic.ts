@@ -72,11 +72,8 @@ function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch:
       const field = key.slice("$deleteFromPrimitiveList/".length)
       const list = getField(result, field)
       if (Array.isArray(list) && Array.isArray(value)) {
-        setField(
-          result,
-          field,
-          list.filter((item: unknown) => !value.some((removed: unknown) => isJsonEqual(removed, item))),
-        )
+        const kept = list.filter((item: unknown) => !value.some((removed: unknown) => isJsonEqual(removed, item)))
+        setField(result, field, kept)
       }
       continue
     }
@@ -105,9 +102,7 @@ function mergeLists(
   const rule = listRule(schema, field, parent)
   const replace = patch.some((item) => isObject(item) && item["$patch"] === "replace")
   if (!rule.merge || replace || !Array.isArray(old)) {
-    return patch
-      .filter((item) => !(isObject(item) && typeof item["$patch"] === "string"))
-      .map((item) => (isObject(item) ? withoutDirectives(item) : cloneJson(item)))
+    return patch.filter((item) => !(isObject(item) && typeof item["$patch"] === "string")).map(copyPatchValue)
   }
   if (rule.key === undefined) {
     return [...cloneJson(old), ...patch.filter((item) => !old.some((previous: unknown) => isJsonEqual(previous, item)))]
@@ -116,10 +111,8 @@ function mergeLists(
   const result: unknown[] = cloneJson(old)
   const added: unknown[] = []
   for (const item of patch) {
-    if (!isObject(item))
-      throw badRequestError(`map: ${stringifyExactJson(item)} does not contain declared merge key: ${key}`)
-    const id = getField(item, key)
-    if (id === undefined)
+    const id = isObject(item) ? getField(item, key) : undefined
+    if (!isObject(item) || id === undefined)
       throw badRequestError(`map: ${stringifyExactJson(item)} does not contain declared merge key: ${key}`)
     const position = result.findIndex((previous) => isObject(previous) && isJsonEqual(getField(previous, key), id))
     const previous = result[position]
@@ -169,14 +162,9 @@ function withoutDirectives(value: JsonObject): JsonObject {
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     if (key.startsWith("$") || item === null) continue
-    if (isObject(item)) setField(result, key, withoutDirectives(item))
-    else if (Array.isArray(item)) {
-      setField(
-        result,
-        key,
-        item.map((entry: unknown) => (isObject(entry) ? withoutDirectives(entry) : cloneJson(entry))),
-      )
-    } else setField(result, key, item)
+    setField(result, key, Array.isArray(item) ? item.map(copyPatchValue) : copyPatchValue(item))
   }
   return result
 }
+
+const copyPatchValue = (value: unknown): unknown => (isObject(value) ? withoutDirectives(value) : cloneJson(value))

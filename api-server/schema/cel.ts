@@ -1,5 +1,6 @@
 import { isIP } from "node:net"
 import { Environment, type ParseResult } from "@marcbachmann/cel-js"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { addToCache } from "../cache.ts"
 import type { OpenApiSchema, ValidationRule } from "../definition.ts"
 import { type StatusCause, getField, isObject } from "../object.ts"
@@ -71,20 +72,16 @@ function checkRule(
   const field = rule.fieldPath === undefined ? path : `${path}${rule.fieldPath}`
   const type = schema["x-kubernetes-int-or-string"] === true ? "" : (schema.type ?? "")
   const fail = (detail: string) => {
-    const causeField = field === "" ? {} : { field }
-    out.push({
-      reason: rule.reason ?? "FieldValueInvalid",
-      message: `Invalid value: "${type}": ${detail}`,
-      ...causeField,
-    })
+    const message = `Invalid value: "${type}": ${detail}`
+    out.push(omitUndefined({ reason: rule.reason ?? "FieldValueInvalid", message, field: field || undefined }))
   }
   if ("error" in program) return fail(`rule compile error: ${program.error}`)
   if (program.transition && old === undefined && rule.optionalOldSelf !== true) return
-  const context = { self: toCel(value), ...(old === undefined ? {} : { oldSelf: toCel(old) }) }
+  const context = omitUndefined<Record<string, unknown>>({ self: toCel(value), oldSelf: toCel(old) })
   try {
     if (program.run(context) !== true) fail(messageOf(rule, context))
   } catch (error) {
-    fail(`evaluation error: ${error instanceof Error ? (error.message.split("\n")[0] ?? "") : String(error)}`)
+    fail(`evaluation error: ${describeError(error)}`)
   }
 }
 
@@ -107,7 +104,7 @@ function compile(text: string): Compiled {
     try {
       program = { run: environment.parse(text), transition: /\boldSelf\b/.test(text) }
     } catch (error) {
-      program = { error: error instanceof Error ? (error.message.split("\n")[0] ?? "") : String(error) }
+      program = { error: describeError(error) }
     }
     addToCache(compiled, text, program)
   }
@@ -134,3 +131,6 @@ export function hasCelRules(schema: OpenApiSchema | undefined): boolean {
   ]
   return below.some(hasCelRules)
 }
+
+const describeError = (error: unknown): string =>
+  error instanceof Error ? (error.message.split("\n")[0] ?? "") : String(error)

@@ -4,7 +4,7 @@ import {
   configMapCollection,
   namespaceCollection,
   nodeCollection,
-  clusterWideCollection,
+  defineCollection,
   crdCollection,
   daemonSetCollection,
   deploymentCollection,
@@ -27,7 +27,7 @@ export interface CheckOptions extends ClusterOptions {
 const wanted: readonly Collection[] = [
   nodeCollection,
   namespaceCollection,
-  clusterWideCollection("v1", "pods", "Pod"),
+  defineCollection("v1", "pods", "Pod"),
   daemonSetCollection,
   deploymentCollection,
   crdCollection,

@@ -3,7 +3,7 @@ import {
   type Collection,
   configMapCollection,
   metallbCollection,
-  clusterWideCollection,
+  defineCollection,
   crdCollection,
   daemonSetCollection,
   deploymentCollection,
@@ -50,7 +50,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
     await read(listArchivedCollections(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
     for (const optional of [
-      clusterWideCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
+      defineCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
       metallbCollection(namespace, "addresspools", "AddressPool"),
     ]) {
       const found = await listCollection(cluster, optional)

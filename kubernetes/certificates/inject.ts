@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
 import { ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "../client/cluster.ts"
-import type { Collection } from "../client/collections.ts"
+import { type Collection, crdCollection, defineCollection } from "../client/collections.ts"
 import { type ApiFailure, isNotFound } from "../client/failure.ts"
-import { isObject, type JsonObject, asArray, getObjectAt } from "../client/json.ts"
+import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../client/json.ts"
 import { fieldManagerQuery } from "./secret.ts"
 
 /** An object with a `caBundle` for our webhooks. */
@@ -16,28 +16,17 @@ export interface CaBundleTarget {
 
 export type InjectionResult = "written" | "unchanged" | "missing" | "no-webhook"
 
-const clusterWide = (group: string, resource: string, kind: string, name: string): Collection => ({
-  path: `/apis/${group}/v1/${resource}`,
-  resource,
-  kind,
-  apiVersion: `${group}/v1`,
-  fieldSelector: `metadata.name=${name}`,
-})
-
-const configurationName = "metallb-webhook-configuration"
-const definitionName = "bgppeers.metallb.io"
-
+/** The objects that tell the API server which CA to trust for the webhooks. */
 export const caBundleTargets: readonly CaBundleTarget[] = [
   {
-    collection: clusterWide(
-      "admissionregistration.k8s.io",
+    collection: defineCollection(
+      "admissionregistration.k8s.io/v1",
       "validatingwebhookconfigurations",
       "ValidatingWebhookConfiguration",
-      configurationName,
     ),
-    name: configurationName,
+    name: "metallb-webhook-configuration",
     withBundle(object, caBundle) {
-      const webhooks = asArray(object["webhooks"]).filter(isObject)
+      const webhooks = asObjectArray(object["webhooks"])
       if (webhooks.length === 0) return undefined
       const trusting = webhooks.map((webhook) => ({
         ...webhook,
@@ -47,13 +36,8 @@ export const caBundleTargets: readonly CaBundleTarget[] = [
     },
   },
   {
-    collection: clusterWide(
-      "apiextensions.k8s.io",
-      "customresourcedefinitions",
-      "CustomResourceDefinition",
-      definitionName,
-    ),
-    name: definitionName,
+    collection: crdCollection,
+    name: "bgppeers.metallb.io",
     withBundle(object, caBundle) {
       const spec = getObjectAt(object, "spec")
       const conversion = getObjectAt(spec, "conversion")

@@ -1,8 +1,8 @@
 import type { Cluster } from "../client/cluster.ts"
-import { secretCollection } from "../client/collections.ts"
+import { secretCollection, selectByName } from "../client/collections.ts"
 import { startInformer } from "../client/informer.ts"
-import { type JsonObject, getObjectAt } from "../client/json.ts"
 import type { ClientLog } from "../client/log.ts"
+import { getResourceVersion } from "../client/metadata.ts"
 import {
   toReconcileResult,
   type ReconcileResult,
@@ -46,9 +46,11 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
   const lastOutcomes = new Map<CaBundleTarget, string>()
 
   const reconciler = startReconciler({ description: "webhook certificates", workers: 1, reconcile, log, time })
-  const own = { ...secretCollection(namespace), fieldSelector: `metadata.name=${secretName}` }
-  const informers = [own, ...caBundleTargets.map(({ collection }) => collection)].map((collection) => {
-    const informer = startInformer({ cluster, collection, keep: resourceVersionOf, log, time })
+  const watched = [{ collection: secretCollection(namespace), name: secretName }, ...caBundleTargets]
+  const informers = watched.map((object) => {
+    const collection = selectByName(object.collection, object.name)
+    // Only the version is cached, because the content may be secret or large.
+    const informer = startInformer({ cluster, collection, keep: getResourceVersion, log, time })
     informer.listen({ changed: () => reconciler.add(queueKey) })
     return informer
   })
@@ -96,6 +98,3 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
     },
   }
 }
-
-/** Returns an object's resourceVersion. Nothing else is cached, because the content may be secret or large. */
-const resourceVersionOf = (object: JsonObject) => getObjectAt(object, "metadata")["resourceVersion"]

@@ -23,8 +23,8 @@ export interface StoredCertificates {
   readonly hasWritten: boolean
 }
 
-const fieldManager = "MetalLB"
-export const fieldManagerQuery = { fieldManager }
+/** The field manager of certificate writes, as in MetalLB. */
+export const fieldManagerQuery = { fieldManager: "MetalLB" }
 
 /** Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict. */
 export async function ensureCertificates(
@@ -34,8 +34,7 @@ export async function ensureCertificates(
 ): Promise<Result<StoredCertificates, ApiFailure>> {
   const collection = `/api/v1/namespaces/${namespace}/secrets`
   const fetched = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
-  const missing = !fetched.ok && isNotFound(fetched.error)
-  if (!fetched.ok && !missing) return fetched
+  if (!fetched.ok && !isNotFound(fetched.error)) return fetched
   const secret = fetched.ok ? getObjectAt(fetched.value) : undefined
   const pems = pemsOf(secret)
   const verdict = checkCertificates(pems, dnsName, nowMs)

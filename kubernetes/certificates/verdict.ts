@@ -30,6 +30,7 @@ export type CertificateReason =
 
 /** How long before its expiry a certificate is renewed. Renewal can thus fail for weeks without an outage. */
 const renewBeforeMs = 90 * dayMs
+/** The extended key usage of TLS servers (RFC 5280 §4.2.1.12). */
 const serverUse = "1.3.6.1.5.5.7.3.1"
 
 /** Decides whether the certificates are valid for `dnsName`. Never throws. */
@@ -79,9 +80,8 @@ function read(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key
   return { certificate, key, reasons }
 }
 
-function signedBy(certificate: X509Certificate, ca: X509Certificate): boolean {
-  return certificate.checkIssued(ca) && certificate.verify(ca.publicKey)
-}
+const signedBy = (certificate: X509Certificate, ca: X509Certificate): boolean =>
+  certificate.checkIssued(ca) && certificate.verify(ca.publicKey)
 
 /** Formats a reason for the log. */
 export function describeCertificateReason(reason: CertificateReason): string {

@@ -98,7 +98,7 @@ export function createAccessCheck({ cluster, time = systemClock, ...rule }: Acce
     const [oldest] = cache.keys()
     const [refused = oldest] = cache
       .entries()
-      .flatMap(([each, { access }]) => (access.kind === "allowed" ? [] : [each]))
+      .flatMap(([hash, { access }]) => (access.kind === "allowed" ? [] : [hash]))
     if (refused !== undefined) cache.delete(refused)
   }
 

@@ -1,11 +1,13 @@
 import type { KubeConfig } from "@kubernetes/client-node"
+import { getObjectAt } from "./json.ts"
 
 /** Formats an error from loading a kubeconfig's credentials, without revealing them. */
 export function describeAuthenticationFailure(config: KubeConfig, thrown: unknown): string {
   const user = config.getCurrentUser()
-  const command = textAt(user?.exec, "command")
-  const { code, message, path } = details(thrown)
-  if (command !== undefined) {
+  const { command } = getObjectAt(user?.exec)
+  const error: Partial<NodeJS.ErrnoException> = thrown instanceof Error ? thrown : {}
+  const { code = "", message = "unknown error", path } = error
+  if (typeof command === "string") {
     const plugin = `the credential plugin "${command}" of user "${user?.name}"`
     if (code === "ENOENT") return `${plugin} is not installed`
     if (code === "EACCES") return `${plugin} is not executable`
@@ -18,19 +20,4 @@ export function describeAuthenticationFailure(config: KubeConfig, thrown: unknow
   return `no credentials for user "${user?.name ?? ""}": ${firstLine(message)}`
 }
 
-function details(thrown: unknown): { code: string; message: string; path: string | undefined } {
-  if (!(thrown instanceof Error)) return { code: "", message: "unknown error", path: undefined }
-  const { code, path } = thrown as { code?: unknown; path?: unknown }
-  return {
-    code: typeof code === "string" ? code : "",
-    message: thrown.message,
-    path: typeof path === "string" ? path : undefined,
-  }
-}
-
 const firstLine = (text: string): string => (text.trim().split("\n")[0] ?? "").slice(0, 200)
-
-function textAt(value: unknown, name: string): string | undefined {
-  const found = typeof value === "object" && value !== null ? (value as Record<string, unknown>)[name] : undefined
-  return typeof found === "string" ? found : undefined
-}

@@ -4,14 +4,14 @@ import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, secretCollection } from "./collections.ts"
+import { type Collection, secretCollection, selectByName } from "./collections.ts"
 import { configurationCollections } from "./facts/configuration.ts"
 import { toResourceFacts } from "./facts/resource.ts"
 import type { ApiFailure } from "./failure.ts"
 import { type Informer, startInformer } from "./informer.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, parseJson, asString } from "./json.ts"
+import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from "./json.ts"
 import type { ClientLog } from "./log.ts"
-import { getUid, getResourceVersion } from "./metadata.ts"
+import { getUid, getResourceVersion, getName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import { type ClientClock, formatTimestamp } from "./time.ts"
 
@@ -66,7 +66,7 @@ export class ChartResourceWatcher {
       log,
       time,
     })
-    const collection = { ...secretCollection(namespace), fieldSelector: `metadata.name=${secretName}` }
+    const collection = selectByName(secretCollection(namespace), secretName)
     this.#secret = startInformer({ cluster, collection, keep: (secret) => secret, log, time })
     this.#secret.listen({ changed: () => this.#reconciler.enqueue(secretName) })
   }
@@ -107,12 +107,8 @@ export class ChartResourceWatcher {
       this.#writtenVersions.delete(id)
     }
     const rejected = rejections.value
-    rejections = await this.#write(
-      secret,
-      new Map([...desired].filter(([id]) => rejected.has(id))),
-      existing.value,
-      signal,
-    )
+    const retried = new Map([...desired].filter(([id]) => rejected.has(id)))
+    rejections = await this.#write(secret, retried, existing.value, signal)
     if (!rejections.ok) return rejections
     const conflicts = [...listed.keys()].filter((id) => foreign.has(id))
     return ok([
@@ -152,8 +148,8 @@ export class ChartResourceWatcher {
       const { path, resource, kind } = collection
       const response = await this.#options.cluster.request({ verb: "list", path, resource, signal })
       if (!response.ok) return response
-      for (const object of asArray(getObjectAt(response.value)["items"]).filter(isObject)) {
-        const name = asString(getObjectAt(object, "metadata")["name"])
+      for (const object of getListItems(response.value)) {
+        const name = getName(object)
         resources.set(`${kind} ${name}`, { collection, name, object })
       }
     }
@@ -191,18 +187,14 @@ export class ChartResourceWatcher {
     signal: AbortSignal,
   ): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
     const rejections = new Map<string, string>()
-    const versionsOf = (object: unknown) => `${getResourceVersion(secret)} ${getResourceVersion(getObjectAt(object))}`
+    const versionsOf = (object: unknown) => `${getResourceVersion(secret)} ${getResourceVersion(object)}`
     for (const [id, resource] of desired) {
       const current = existing.get(id)?.object
       if (this.#writtenVersions.get(id) === versionsOf(current)) continue
       const { resourceVersion, finalizers } = getObjectAt(current, "metadata")
       const metadata = { ...getObjectAt(resource.object, "metadata"), resourceVersion, finalizers }
-      const response = await this.#send(
-        current ? "update" : "create",
-        resource,
-        { ...resource.object, metadata },
-        signal,
-      )
+      const verb = current ? "update" : "create"
+      const response = await this.#send(verb, resource, { ...resource.object, metadata }, signal)
       if (response.ok) this.#writtenVersions.set(id, versionsOf(response.value))
       else if (isRejection(response.error)) rejections.set(id, response.error.message)
       else return err(response.error)

@@ -1,18 +1,4 @@
-import type {
-  ServiceReport,
-  ClusterApi,
-  ClusterHandlers,
-  ConfigurationReport,
-  DesiredServiceConditions,
-  DesiredServiceStatuses,
-  DesiredSessionStates,
-  NodeEvent,
-  PoolStatus,
-  ServiceEvent,
-  ServiceStatusWrite,
-  SilentNodeReport,
-  WatchSelection,
-} from "../../config/cluster-api.ts"
+import type { ClusterApi, ClusterHandlers, WatchSelection } from "../../config/cluster-api.ts"
 import type { FrrHost } from "../../config/frr-host.ts"
 import type { Cluster } from "./cluster.ts"
 import { createServiceReportWriter, parseServiceReport } from "./service-reports.ts"
@@ -57,6 +43,7 @@ import { createStatusWriter } from "./status-write.ts"
 import { systemClock, type ClientClock } from "./time.ts"
 import { createEndpointsTopic, createObjectTopic, type WatchTopic, createSnapshotTopic } from "./topics.ts"
 import { subscribeToTopics } from "./watch.ts"
+import type { WriterContext } from "./writer.ts"
 
 export interface ClusterApiOptions {
   /** The namespace in which Troupe is installed. */
@@ -117,15 +104,12 @@ export function createClusterApi(
   const started: { service?: Informer<CachedService> } = {}
   const topics = new Map<string, WatchTopic>()
   const getOwnPod = createPodOwnerLookup(cluster, namespace, podName, log)
-  const writing = { cluster, namespace, ownPod: getOwnPod, informer, log, time }
+  const writing: WriterContext = { cluster, namespace, ownPod: getOwnPod, informer, log, time }
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
-  const states = createConfigurationStateWriter({
-    ...writing,
-    follow: (collection, changed) => informer(collection, reconciledFields).listen({ changed }),
-  })
+  const states = createConfigurationStateWriter(writing)
   const statuses = {
-    layer2: createServiceStatusWriter({ ...writing, kind: "layer2" }),
-    bgp: createServiceStatusWriter({ ...writing, kind: "bgp" }),
+    layer2: createServiceStatusWriter("layer2", writing),
+    bgp: createServiceStatusWriter("bgp", writing),
   }
   const sessions = createSessionStateWriter(writing)
   const findings = createServiceReportWriter(writing)
@@ -187,7 +171,7 @@ export function createClusterApi(
   const namespaceInformer = once(() => informer(namespaceCollection, toNamespaceFacts))
   const secretInformer = once(() => {
     // Only the speaker reads Secrets, and only the speaker needs `bgpextras`.
-    informers.push(watchBgpExtras({ cluster, namespace, log, time, read: readExtras }))
+    watchBgpExtras(writing, readExtras)
     return informer(secretCollection(namespace), createSecretReader())
   })
 
@@ -231,7 +215,7 @@ export function createClusterApi(
   async function kubeletRenewed(node: string): Promise<string | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`
     const response = await cluster.request({ verb: "get", path, resource: "leases", timeoutMs: 2_000 })
-    return response.ok ? asString(getObjectAt(getObjectAt(response.value), "spec")["renewTime"]) : undefined
+    return response.ok ? asString(getObjectAt(response.value, "spec")["renewTime"]) : undefined
   }
 
   function topic(name: string, start: () => WatchTopic): WatchTopic {
@@ -258,18 +242,17 @@ export function createClusterApi(
   }
 
   return {
-    watch: (wanted: WatchSelection, on: ClusterHandlers) =>
-      subscribeToTopics(topicsFor(wanted), on, cluster.server, log),
-    writeServiceStatus: (write: ServiceStatusWrite) => writer.write(write),
-    recordEvent: (event: ServiceEvent) => events.record(event),
-    recordNodeEvent: (event: NodeEvent) => events.recordOnNode(event),
-    writePoolStatus: (status: PoolStatus) => poolStatuses.write(status),
-    reportConfiguration: (report: ConfigurationReport) => states.report(report),
-    desiredServiceStatuses: (desired: DesiredServiceStatuses) => statuses[desired.kind].desire(desired),
-    desiredSessionStates: (desired: DesiredSessionStates) => sessions.desire(desired),
-    desiredServiceConditions: (desired: DesiredServiceConditions) => conditions.desire(desired),
-    reportServices: (report: ServiceReport) => findings.report(report),
-    reportSilentNodes: (report: SilentNodeReport) => silentNodes.report(report),
+    watch: (wanted, on) => subscribeToTopics(topicsFor(wanted), on, cluster.server, log),
+    writeServiceStatus: (write) => writer.write(write),
+    recordEvent: (event) => events.record(event),
+    recordNodeEvent: (event) => events.recordOnNode(event),
+    writePoolStatus: (status) => poolStatuses.write(status),
+    reportConfiguration: (report) => states.report(report),
+    desiredServiceStatuses: (desired) => statuses[desired.kind].desire(desired),
+    desiredSessionStates: (desired) => sessions.desire(desired),
+    desiredServiceConditions: (desired) => conditions.desire(desired),
+    reportServices: (report) => findings.report(report),
+    reportSilentNodes: (report) => silentNodes.report(report),
     desiredPodReadiness: (node, desired) => readiness.desire(node, desired),
     kubeletRenewed,
     checkConnection: () => cluster.checkConnection(),
@@ -291,21 +274,15 @@ export function createClusterApi(
       "services/status": conditions.reconciler.counts(),
     }),
     frrK8s(at) {
-      const host = createFrrK8sHost({ ...at, cluster, informer, log, time })
+      const host = createFrrK8sHost(at.nodeName, { ...writing, namespace: at.namespace })
       informers.push(host.reconciler)
       return host
     },
     async stop() {
       const stopping = [events, ...writers.map(({ reconciler }) => reconciler), ...informers]
-      await Promise.all(stopping.map((one) => one.stop()))
+      await Promise.all(stopping.map((component) => component.stop()))
     },
   }
-}
-
-/** Returns the fields that the reconciler repairs, without those that change on every write. */
-function reconciledFields(object: JsonObject): JsonObject {
-  const { labels, ownerReferences, uid } = getObjectAt(object, "metadata")
-  return { labels, ownerReferences, uid, status: object["status"] }
 }
 
 function once<T>(make: () => T): () => T {

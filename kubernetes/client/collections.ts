@@ -13,46 +13,46 @@ export interface Collection<Kind extends string = string> {
   readonly installedBy?: string
 }
 
-const core = (resource: string, kind: string, namespace?: string): Collection => ({
-  path: `/api/v1${namespace === undefined ? "" : `/namespaces/${namespace}`}/${resource}`,
-  resource,
-  kind,
-  apiVersion: "v1",
+/** Returns the collection of a resource. Omit `namespace` for all namespaces, or for a cluster-scoped resource. */
+export function defineCollection<Kind extends string>(
+  apiVersion: string,
+  resource: string,
+  kind: Kind,
+  namespace?: string,
+): Collection<Kind> {
+  const root = apiVersion.includes("/") ? "apis" : "api"
+  const scope = namespace === undefined ? "" : `/namespaces/${namespace}`
+  return { path: `/${root}/${apiVersion}${scope}/${resource}`, resource, kind, apiVersion }
+}
+
+/** Narrows a collection to the object with this name. */
+export const selectByName = (collection: Collection, name: string): Collection => ({
+  ...collection,
+  fieldSelector: `metadata.name=${name}`,
 })
 
-export const serviceCollection = core("services", "Service")
-export const nodeCollection = core("nodes", "Node")
-export const namespaceCollection = core("namespaces", "Namespace")
+export const serviceCollection = defineCollection("v1", "services", "Service")
+export const nodeCollection = defineCollection("v1", "nodes", "Node")
+export const namespaceCollection = defineCollection("v1", "namespaces", "Namespace")
 export const podCollection = (namespace: string, labelSelector: string): Collection => ({
-  ...core("pods", "Pod", namespace),
+  ...defineCollection("v1", "pods", "Pod", namespace),
   labelSelector,
 })
 
-export const secretCollection = (namespace: string): Collection => core("secrets", "Secret", namespace)
-export const configMapCollection = (namespace: string): Collection => core("configmaps", "ConfigMap", namespace)
+export const secretCollection = (namespace: string): Collection =>
+  defineCollection("v1", "secrets", "Secret", namespace)
+export const configMapCollection = (namespace: string): Collection =>
+  defineCollection("v1", "configmaps", "ConfigMap", namespace)
 
-/** Returns the collection of a resource in all namespaces, or of a cluster-scoped one. */
-export const clusterWideCollection = (apiVersion: string, resource: string, kind: string): Collection => ({
-  path: `/${apiVersion.includes("/") ? "apis" : "api"}/${apiVersion}/${resource}`,
-  resource,
-  kind,
-  apiVersion,
-})
-
-export const daemonSetCollection = clusterWideCollection("apps/v1", "daemonsets", "DaemonSet")
-export const deploymentCollection = clusterWideCollection("apps/v1", "deployments", "Deployment")
-export const crdCollection = clusterWideCollection(
+export const daemonSetCollection = defineCollection("apps/v1", "daemonsets", "DaemonSet")
+export const deploymentCollection = defineCollection("apps/v1", "deployments", "Deployment")
+export const crdCollection = defineCollection(
   "apiextensions.k8s.io/v1",
   "customresourcedefinitions",
   "CustomResourceDefinition",
 )
 
-export const endpointSliceCollection: Collection = {
-  path: "/apis/discovery.k8s.io/v1/endpointslices",
-  resource: "endpointslices",
-  kind: "EndpointSlice",
-  apiVersion: "discovery.k8s.io/v1",
-}
+export const endpointSliceCollection = defineCollection("discovery.k8s.io/v1", "endpointslices", "EndpointSlice")
 
 /** Returns the collection of a `metallb.io` kind in a namespace. */
 export const metallbCollection = <Kind extends string>(
@@ -60,35 +60,22 @@ export const metallbCollection = <Kind extends string>(
   resource: string,
   kind: Kind,
   version = "v1beta1",
-): Collection<Kind> => ({
-  path: `/apis/metallb.io/${version}/namespaces/${namespace}/${resource}`,
-  resource,
-  kind,
-  apiVersion: `metallb.io/${version}`,
-})
+): Collection<Kind> => defineCollection(`metallb.io/${version}`, resource, kind, namespace)
 
-/** Returns the collection of a Troupe kind. Its CRD may not be installed. */
-const troupeCollection = (namespace: string, resource: string, kind: string): Collection => ({
-  path: `/apis/${apiGroup}/v1beta1/namespaces/${namespace}/${resource}`,
-  resource,
-  kind,
-  apiVersion: `${apiGroup}/v1beta1`,
-})
+/** The API version of Troupe's own kinds. Their CRDs may not be installed. */
+const troupeVersion = `${apiGroup}/v1beta1`
 
 export const sessionStateCollection = (namespace: string): Collection =>
-  troupeCollection(namespace, "bgpsessionstates", "BGPSessionState")
+  defineCollection(troupeVersion, "bgpsessionstates", "BGPSessionState", namespace)
 
 export const serviceReportCollection = (namespace: string): Collection =>
-  troupeCollection(namespace, "servicereports", "ServiceReport")
+  defineCollection(troupeVersion, "servicereports", "ServiceReport", namespace)
 
 export const silentNodeCollection = (namespace: string): Collection =>
-  troupeCollection(namespace, "silentnodereports", "SilentNodeReport")
+  defineCollection(troupeVersion, "silentnodereports", "SilentNodeReport", namespace)
 
 const ofFrrK8s = (resource: string, kind: string, namespace?: string): Collection => ({
-  path: `/apis/frrk8s.metallb.io/v1beta1${namespace === undefined ? "" : `/namespaces/${namespace}`}/${resource}`,
-  resource,
-  kind,
-  apiVersion: "frrk8s.metallb.io/v1beta1",
+  ...defineCollection("frrk8s.metallb.io/v1beta1", resource, kind, namespace),
   installedBy: "frr-k8s",
 })
 

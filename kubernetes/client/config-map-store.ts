@@ -2,10 +2,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, configMapCollection } from "./collections.ts"
+import { type Collection, configMapCollection, selectByName } from "./collections.ts"
 import { startInformer } from "./informer.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString, asArray } from "./json.ts"
+import { type JsonObject, getObjectAt, asStringMap, getListItems } from "./json.ts"
 import type { ClientLog } from "./log.ts"
+import { getResourceVersion } from "./metadata.ts"
 import { systemClock } from "./time.ts"
 
 const timeoutMs = 4_000
@@ -18,7 +19,7 @@ export const controllerConfigMaps = (namespace: string): Collection => ({
 })
 
 const toStored = (object: unknown): StoredConfigMap => ({
-  resourceVersion: asString(getObjectAt(object, "metadata")["resourceVersion"]),
+  resourceVersion: getResourceVersion(object),
   data: asStringMap(getObjectAt(object)["data"]),
 })
 
@@ -27,7 +28,7 @@ const toStored = (object: unknown): StoredConfigMap => ({
  * apply), so RBAC can restrict access with `resourceNames`.
  */
 export function openConfigMapStore(cluster: Cluster, namespace: string, name: string, log: ClientLog): ConfigMapStore {
-  const collection = { ...configMapCollection(namespace), fieldSelector: `metadata.name=${name}` }
+  const collection = selectByName(configMapCollection(namespace), name)
   const { path, resource, apiVersion, kind, fieldSelector } = collection
 
   async function write(request: Pick<ApiRequest, "query" | "contentType" | "body">) {
@@ -39,9 +40,7 @@ export function openConfigMapStore(cluster: Cluster, namespace: string, name: st
   return {
     async read() {
       const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector }, timeoutMs })
-      return response.ok
-        ? ok(asArray(getObjectAt(response.value)["items"]).map(toStored)[0])
-        : err(response.error.message)
+      return response.ok ? ok(getListItems(response.value).map(toStored)[0]) : err(response.error.message)
     },
     apply(data, resourceVersion) {
       const labels = { [labelName]: labelValue }

@@ -1,15 +1,18 @@
 import type { ConfigurationCondition, ConfigurationReport } from "../../config/cluster-api.ts"
-import { omitUndefined } from "../../common/omit-undefined.ts"
-import { ok, type Result } from "../../common/result.ts"
-import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, metallbCollection } from "./collections.ts"
-import type { ApiFailure } from "./failure.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "./json.ts"
-import type { ClientLog } from "./log.ts"
-import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
-import type { PodOwnerLookup } from "./own-pod.ts"
-import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import { type ClientClock, formatTimestamp } from "./time.ts"
+import { ok } from "../../common/result.ts"
+import { metallbCollection, selectByName } from "./collections.ts"
+import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
+import { getUid, getResourceVersion } from "./metadata.ts"
+import { type ReconcileResult, startReconciler } from "./reconciler.ts"
+import { formatTimestamp } from "./time.ts"
+import {
+  mergePatch,
+  type ObjectResult,
+  pickReconciledFields,
+  reconcileOwnedObject,
+  type SendRequest,
+  type WriterContext,
+} from "./writer.ts"
 
 /**
  * Condition types and field managers. They match MetalLB's, so either program can take over the object. Only `frr` is
@@ -30,25 +33,9 @@ interface DesiredState {
   readonly reports: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
 }
 
-export interface ConfigurationStateOptions {
-  readonly cluster: Cluster
-  readonly namespace: string
-  readonly ownPod: PodOwnerLookup
-  /** Watches the object, and calls `changed` on each change. */
-  readonly follow: (collection: Collection, changed: () => void) => void
-  readonly log: ClientLog
-  readonly time: ClientClock
-}
-
 /** Reconciles this daemon's ConfigurationState: existence, owner, conditions and overall result. */
-export function createConfigurationStateWriter({
-  cluster,
-  namespace,
-  ownPod,
-  follow,
-  log,
-  time,
-}: ConfigurationStateOptions) {
+export function createConfigurationStateWriter(context: WriterContext) {
+  const { namespace, informer, log, time } = context
   const collection = metallbCollection(namespace, "configurationstates", "ConfigurationState")
   const { path, resource, apiVersion, kind } = collection
   const desiredByName = new Map<string, DesiredState>()
@@ -58,61 +45,20 @@ export function createConfigurationStateWriter({
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByName.get(name)
     if (desired === undefined) return { kind: "done", hasWritten: false }
-    let hasWritten = false
-    const send = async (request: Omit<ApiRequest, "signal">): Promise<Result<JsonObject, ApiFailure>> => {
-      const response = await cluster.request({ ...request, signal })
-      if (!response.ok) return response
-      hasWritten ||= request.verb !== "get"
-      return ok(getObjectAt(response.value))
+    const writeStatus = async (object: JsonObject, send: SendRequest) => {
+      const applied = await applyConditions(name, desired, object, send)
+      return applied.ok ? updateSummary(name, applied.value, send) : applied
     }
-    const steps = [ensureExists, ensureMetadata, applyConditions, updateSummary]
-    let object: JsonObject = {}
-    for (const step of steps) {
-      const next = await step({ name, desired, signal, send }, object)
-      if (!next.ok) return toReconcileResult(next.error)
-      object = next.value
-    }
-    return { kind: "done", hasWritten }
-  }
-
-  interface Round {
-    readonly name: string
-    readonly desired: DesiredState
-    readonly signal: AbortSignal
-    readonly send: (request: Omit<ApiRequest, "signal">) => Promise<Result<JsonObject, ApiFailure>>
-  }
-
-  async function ensureExists({ name, desired, signal, send }: Round): Promise<Result<JsonObject, ApiFailure>> {
-    const fetched = await send({ verb: "get", path: `${path}/${name}`, resource })
-    if (fetched.ok || fetched.error.kind !== "refused" || fetched.error.status !== 404) return fetched
-    const owner = await ownPod(signal)
-    if (!owner.ok) return owner
-    const metadata: JsonObject = omitUndefined({
-      name,
-      namespace,
-      labels: desired.labels,
-      ownerReferences: withOwnerReference([], owner.value),
-    })
-    return send({ verb: "create", path, resource, body: { apiVersion, kind, metadata } })
-  }
-
-  async function ensureMetadata(
-    { name, desired, signal, send }: Round,
-    object: JsonObject,
-  ): Promise<Result<JsonObject, ApiFailure>> {
-    const owner = await ownPod(signal)
-    if (!owner.ok) return owner
-    const patch = metadataPatch(object, desired, owner.value)
-    if (patch === undefined) return ok(object)
-    const metadata = { ...patch, uid: getUid(object), resourceVersion: getResourceVersion(object) }
-    return send({ verb: "patch", path: `${path}/${name}`, resource, contentType: mergePatch, body: { metadata } })
+    return reconcileOwnedObject(context, { collection, name, labels: desired.labels, writeStatus }, signal)
   }
 
   /** Writes the conditions by server-side apply, which leaves those of other reporters unchanged. */
   async function applyConditions(
-    { name, desired, send }: Round,
+    name: string,
+    desired: DesiredState,
     object: JsonObject,
-  ): Promise<Result<JsonObject, ApiFailure>> {
+    send: SendRequest,
+  ): Promise<ObjectResult> {
     let latest = object
     for (const [reporter, report] of desired.reports) {
       const { type, fieldManager } = reporters[reporter]
@@ -134,7 +80,7 @@ export function createConfigurationStateWriter({
     return ok(latest)
   }
 
-  async function updateSummary({ name, send }: Round, object: JsonObject): Promise<Result<JsonObject, ApiFailure>> {
+  async function updateSummary(name: string, object: JsonObject, send: SendRequest): Promise<ObjectResult> {
     const { result, errorSummary } = summarizeConditions(conditionsOf(object))
     const status = getObjectAt(object, "status")
     if (status["result"] === result && asString(status["errorSummary"]) === errorSummary) return ok(object)
@@ -158,7 +104,7 @@ export function createConfigurationStateWriter({
     reconciler.enqueue(name)
     if (followed.has(name)) return
     followed.add(name)
-    follow({ ...collection, fieldSelector: `metadata.name=${name}` }, () => reconciler.add(name))
+    informer(selectByName(collection, name), pickReconciledFields).listen({ changed: () => reconciler.add(name) })
   }
 
   return {
@@ -178,22 +124,7 @@ export function createConfigurationStateWriter({
   }
 }
 
-const mergePatch = "application/merge-patch+json"
-
-const conditionsOf = (object: JsonObject) => asArray(getObjectAt(object, "status")["conditions"]).filter(isObject)
-
-function metadataPatch(
-  object: JsonObject,
-  { labels }: DesiredState,
-  owner: OwnerReference | undefined,
-): JsonObject | undefined {
-  const metadata = getObjectAt(object, "metadata")
-  const present = asStringMap(metadata["labels"])
-  const labelled = Object.entries(labels).every(([name, value]) => present[name] === value)
-  const ownerReferences = withOwnerReference(metadata["ownerReferences"], owner)
-  if (labelled && ownerReferences === undefined) return undefined
-  return omitUndefined({ labels, ownerReferences })
-}
+const conditionsOf = (object: JsonObject) => asObjectArray(getObjectAt(object, "status")["conditions"])
 
 /** Computes the overall result. Only configuration errors make it Invalid, internal errors do not. */
 export function summarizeConditions(conditions: readonly JsonObject[]): {

@@ -4,6 +4,7 @@ import path from "node:path"
 
 const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 
+/** Returns the path of `~/.kube/config`. */
 export const getHomeKubeconfigPath = (): string => path.join(homedir(), ".kube", "config")
 
 /**
@@ -20,3 +21,6 @@ export function findDefaultKubeconfig(root = ""): readonly string[] | "pod" | un
   if (process.env["KUBERNETES_SERVICE_HOST"] !== undefined && existsSync(`${root}${serviceAccount}`)) return "pod"
   return existsSync(getHomeKubeconfigPath()) ? [getHomeKubeconfigPath()] : undefined
 }
+
+/** Names kubeconfig files in an error message. */
+export const describeKubeconfig = (files: readonly string[]): string => `kubeconfig ${files.join(path.delimiter)}`

@@ -1,5 +1,5 @@
 import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
+import { type JsonObject, asArray, getObjectAt, asString, getListItems } from "./json.ts"
 import { getUid } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 
@@ -32,7 +32,7 @@ export async function setEndpointReadiness(
     const query = { labelSelector, resourceVersion: 0 }
     const listed = await cluster.request({ verb: "list", path, resource, query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
-    for (const slice of asArray(getObjectAt(listed.value)["items"])) {
+    for (const slice of getListItems(listed.value)) {
       const { name, labels } = getObjectAt(slice, "metadata")
       const service = `${namespace}/${asString(getObjectAt(labels)["kubernetes.io/service-name"])}`
       const body = update.followsReadiness(service) ? patchFor(getObjectAt(slice), podUids, update.isReady) : []

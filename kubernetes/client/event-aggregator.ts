@@ -11,9 +11,24 @@ export interface EventAggregator {
   stop(): void
 }
 
-interface Kind {
+/** The state of a token bucket. */
+export interface TokenBucket {
   tokens: number
   refilledMs: number
+}
+
+/** Refills a bucket with one token per `refillMs` up to `burst`, and takes one. Returns false if it is empty. */
+export function takeToken(bucket: TokenBucket, nowMs: number, burst: number, refillMs: number): boolean {
+  const gained = Math.floor((nowMs - bucket.refilledMs) / refillMs)
+  bucket.tokens = Math.min(burst, bucket.tokens + gained)
+  bucket.refilledMs += gained * refillMs
+  if (bucket.tokens === 0) return false
+  bucket.tokens--
+  return true
+}
+
+/** The Events with the same component, node, type and reason. */
+interface Kind extends TokenBucket {
   /** Events since the last summary. */
   count: number
   first: ServiceEvent | undefined
@@ -50,15 +65,6 @@ export function createEventAggregator(time: ClientClock, record: (event: NodeEve
     return fresh
   }
 
-  function take(kind: Kind): boolean {
-    const gained = Math.floor((time.monotonicMs() - kind.refilledMs) / refillMs)
-    kind.tokens = Math.min(burst, kind.tokens + gained)
-    kind.refilledMs += gained * refillMs
-    if (kind.tokens === 0) return false
-    kind.tokens--
-    return true
-  }
-
   function summarise(kind: Kind): void {
     const { count, first } = kind
     kind.count = 0
@@ -74,7 +80,7 @@ export function createEventAggregator(time: ClientClock, record: (event: NodeEve
     shouldRecordSeparately(event) {
       if (event.gatherOn === undefined) return true
       const kind = kindOf(event)
-      if (take(kind)) return true
+      if (takeToken(kind, time.monotonicMs(), burst, refillMs)) return true
       kind.count++
       kind.first ??= event
       kind.cancel ??= time.after(gatherMs, () => summarise(kind))

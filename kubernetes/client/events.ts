@@ -1,10 +1,11 @@
 import { randomBytes } from "node:crypto"
+import { setMostRecent } from "../../common/collections.ts"
 import type { NodeEvent, ServiceEvent } from "../../config/cluster-api.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Cluster } from "./cluster.ts"
 import type { JsonObject } from "./json.ts"
-import { createEventAggregator } from "./event-aggregator.ts"
+import { createEventAggregator, takeToken, type TokenBucket } from "./event-aggregator.ts"
 import { computeBackoffMs, sleep, type ClientClock, formatTimestamp } from "./time.ts"
 
 /**
@@ -61,11 +62,6 @@ interface Lane {
   sending: Promise<void> | undefined
 }
 
-interface Bucket {
-  tokens: number
-  refilledMs: number
-}
-
 const burst = 25
 const refillMs = 300_000
 // The maximum number of queued Events. It is enough for a controller's initial sync of a large cluster.
@@ -77,9 +73,10 @@ const messageLimit = 1024
 const nodeEventNamespace = "default"
 const attempts = 6
 
+/** Creates a recorder with an empty queue. */
 export function createEventRecorder(cluster: Cluster, time: ClientClock): EventRecorder {
   const known = new Map<string, EventSeries>()
-  const buckets = new Map<string, Bucket>()
+  const buckets = new Map<string, TokenBucket>()
   // Events of one object always use the same lane, which keeps their order.
   const lanes: Lane[] = Array.from({ length: laneCount }, () => ({ queue: [], sending: undefined }))
   let waiting = 0
@@ -110,7 +107,7 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
     const identity = [event.component, object, event.type, event.reason, event.message].join("\0")
     const one = known.get(identity) ?? newEvent(event, last)
     one.count++
-    remember(known, identity, one)
+    setMostRecent(known, identity, one, rememberedEvents)
     // A suppressed Event still raises the count that the next one carries.
     if (!take(`${event.component}\0${object}`)) counts.suppressed++
     else if (waiting >= queueLimit) counts.lost++
@@ -130,13 +127,8 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
   function take(object: string): boolean {
     const nowMs = time.monotonicMs()
     const bucket = buckets.get(object) ?? { tokens: burst, refilledMs: nowMs }
-    const gained = Math.floor((nowMs - bucket.refilledMs) / refillMs)
-    bucket.tokens = Math.min(burst, bucket.tokens + gained)
-    bucket.refilledMs += gained * refillMs
-    remember(buckets, object, bucket)
-    if (bucket.tokens === 0) return false
-    bucket.tokens--
-    return true
+    setMostRecent(buckets, object, bucket, rememberedEvents)
+    return takeToken(bucket, nowMs, burst, refillMs)
   }
 
   function laneOf(key: string): Lane {
@@ -148,8 +140,7 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
   async function send(lane: Lane): Promise<void> {
     for (let work = lane.queue.shift(); work !== undefined; work = lane.queue.shift()) {
       waiting--
-      const done = await write(work)
-      counts[done ? "written" : "lost"]++
+      counts[(await write(work)) ? "written" : "lost"]++
     }
     // Cleared synchronously, so that the next Event starts a new sender.
     lane.sending = undefined
@@ -184,12 +175,12 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
     return false
   }
 
-  const create = ({ event, known, count, last }: QueuedEvent) =>
+  const create = (work: QueuedEvent) =>
     cluster.request({
       verb: "create",
-      path: `/api/v1/namespaces/${known.namespace}/events`,
+      path: `/api/v1/namespaces/${work.known.namespace}/events`,
       resource: "events",
-      body: eventObject(event, known, count, last),
+      body: eventObject(work),
       signal: stopped.signal,
     })
 
@@ -215,7 +206,7 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
   }
 }
 
-function eventObject(event: ObjectEvent, known: EventSeries, count: number, last: string): JsonObject {
+function eventObject({ event, known, count, last }: QueuedEvent): JsonObject {
   const { kind, namespace, name, uid } = event.object
   return {
     apiVersion: "v1",
@@ -232,12 +223,4 @@ function eventObject(event: ObjectEvent, known: EventSeries, count: number, last
     lastTimestamp: last,
     count,
   }
-}
-
-/** Stores an entry as the most recently used, and evicts the least recently used one if the map is full. */
-function remember<V>(map: Map<string, V>, key: string, value: V): void {
-  map.delete(key)
-  map.set(key, value)
-  const [oldest] = map.keys()
-  if (map.size > rememberedEvents && oldest !== undefined) map.delete(oldest)
 }

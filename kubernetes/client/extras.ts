@@ -1,28 +1,15 @@
-import { configMapCollection } from "./collections.ts"
-import { type InformerOptions, startInformer } from "./informer.ts"
+import { configMapCollection, selectByName } from "./collections.ts"
 import { getObjectAt, asString } from "./json.ts"
+import type { WriterContext } from "./writer.ts"
 
 /**
  * Watches MetalLB's ConfigMap `bgpextras`, which holds raw FRR configuration, and passes its text to `read`. Without
  * `read`, logs that the ConfigMap has no effect.
  */
-export function watchBgpExtras({
-  cluster,
-  namespace,
-  log,
-  time,
-  read,
-}: Pick<InformerOptions<string>, "cluster" | "log" | "time"> & {
-  readonly namespace: string
-  readonly read?: ((text: string) => void) | undefined
-}) {
-  const informer = startInformer<string>({
-    cluster,
-    collection: { ...configMapCollection(namespace), fieldSelector: "metadata.name=bgpextras" },
-    keep: (object) => asString(getObjectAt(object, "data")["extras"]),
-    log,
-    time,
-  })
+export function watchBgpExtras(context: WriterContext, read: ((text: string) => void) | undefined): void {
+  const { namespace, log } = context
+  const collection = selectByName(configMapCollection(namespace), "bgpextras")
+  const informer = context.informer(collection, (object) => asString(getObjectAt(object, "data")["extras"]))
   informer.listen({
     listed: () => read?.([...informer.values.values()].join("")),
     changed(key, text) {
@@ -36,5 +23,4 @@ export function watchBgpExtras({
         log.warn(`ConfigMap ${key} is ignored, because this speaker does not use FRR`, { op: "setConfig" })
     },
   })
-  return informer
 }

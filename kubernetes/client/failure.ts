@@ -14,6 +14,7 @@ export type ApiFailure =
       readonly retryAfterMs?: number
     }
 
+/** Creates the failure of a request that got no usable response. */
 export const toUnreachableFailure = (message: string): ApiFailure => ({ kind: "unreachable", message })
 
 /** Returns true if the API server responded with 404. */

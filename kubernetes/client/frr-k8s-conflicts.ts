@@ -1,5 +1,6 @@
 import type { FrrConfigurationSpec } from "../../protocols/frr/object.ts"
-import { type JsonObject, isObject, asArray, getObjectAt, asString } from "./json.ts"
+import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
+import { getName } from "./metadata.ts"
 
 /**
  * Returns the names of FRRConfigurations that conflict with ours: they configure the same router, neighbor or BFD
@@ -13,7 +14,7 @@ export function findConflictingFrrConfigurations(
   const known = subjectsOf(own)
   return others
     .map((object) => ({
-      name: asString(getObjectAt(object, "metadata")["name"]),
+      name: getName(object),
       subjects: subjectsOf(object["spec"]),
     }))
     .filter(({ name }) => name !== ownName)
@@ -28,16 +29,16 @@ export function findConflictingFrrConfigurations(
 function subjectsOf(spec: unknown): ReadonlyMap<string, string> {
   const bgp = getObjectAt(spec, "bgp")
   const subjects = new Map<string, string>()
-  for (const router of asArray(bgp["routers"]).filter(isObject)) {
+  for (const router of asObjectArray(bgp["routers"])) {
     const vrf = asString(router["vrf"])
     subjects.set(`router ${vrf}`, JSON.stringify([router["asn"], asString(router["id"])]))
-    for (const neighbour of asArray(router["neighbors"]).filter(isObject)) {
+    for (const neighbour of asObjectArray(router["neighbors"])) {
       const { address, interface: device, toAdvertise: _, toReceive: __, ...settings } = neighbour
       const name = `neighbour ${vrf} ${asString(address) || asString(device)}`
       subjects.set(name, textFor(settings))
     }
   }
-  for (const profile of asArray(bgp["bfdProfiles"]).filter(isObject))
+  for (const profile of asObjectArray(bgp["bfdProfiles"]))
     subjects.set(`profile ${asString(profile["name"])}`, textFor(profile))
   return subjects
 }

@@ -4,26 +4,14 @@ import { formatNeighbourId } from "../../protocols/frr/configuration.ts"
 import { toFrrConfigurationSpec, type FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { Cluster } from "./cluster.ts"
-import { type Collection, frrK8sCollections } from "./collections.ts"
+import { frrK8sCollections, selectByName } from "./collections.ts"
 import type { Informer } from "./informer.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
-import type { ClientLog } from "./log.ts"
+import { isObject, type JsonObject, getObjectAt, asString, getListItems } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import type { ClientClock } from "./time.ts"
-
-export interface FrrK8sOptions {
-  readonly cluster: Cluster
-  /** The namespace in which frr-k8s reads FRRConfigurations. */
-  readonly namespace: string
-  readonly nodeName: string
-  readonly informer: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>
-  readonly log: ClientLog
-  readonly time: ClientClock
-}
+import type { WriterContext } from "./writer.ts"
 
 /** The debounce times before a write. The time is longer right after a write, because more changes are likely then. */
 const quietMs = { first: 50, afterWrite: 500 }
@@ -34,16 +22,13 @@ const crdRetryMs = 90_000
 
 /**
  * Reconciles this node's FRRConfiguration, and reports the status from frr-k8s. Watches start only when the object
- * exists.
+ * exists. `context.namespace` is the one in which frr-k8s reads FRRConfigurations.
  */
-export function createFrrK8sHost({
-  cluster,
-  namespace,
-  nodeName,
-  informer,
-  log,
-  time,
-}: FrrK8sOptions): FrrHost & { readonly reconciler: Reconciler } {
+export function createFrrK8sHost(
+  nodeName: string,
+  context: Omit<WriterContext, "ownPod">,
+): FrrHost & { readonly reconciler: Reconciler } {
+  const { cluster, namespace, informer, log, time } = context
   const name = `metallb-${nodeName}`
   const { path, resource, apiVersion, kind } = frrK8sCollections.configurations(namespace)
   const reconciler = startReconciler({ description: "FRRConfiguration", workers: 1, reconcile, log, time })
@@ -71,15 +56,12 @@ export function createFrrK8sHost({
     if (present !== undefined) follow()
     if (present !== undefined && isSameSpec(present["spec"], spec)) return settled(false)
     writtenAtMs = time.monotonicMs()
-    const written = await (present === undefined
-      ? cluster.request({
-          verb: "create",
-          path,
-          resource,
-          body: { apiVersion, kind, metadata: { name, namespace }, spec },
-          signal,
-        })
-      : cluster.request({ verb: "update", path: `${path}/${name}`, resource, body: { ...present, spec }, signal }))
+    const created = { apiVersion, kind, metadata: { name, namespace }, spec }
+    const written = await cluster.request(
+      present === undefined
+        ? { verb: "create", path, resource, body: created, signal }
+        : { verb: "update", path: `${path}/${name}`, resource, body: { ...present, spec }, signal },
+    )
     if (written.ok) {
       follow()
       return settled(true)
@@ -116,14 +98,11 @@ export function createFrrK8sHost({
 
   function follow(): void {
     if (watching !== undefined) return
-    const own = informer(
-      { ...frrK8sCollections.configurations(namespace), fieldSelector: `metadata.name=${name}` },
-      getResourceVersion,
-    )
+    const own = informer(selectByName(frrK8sCollections.configurations(namespace), name), getResourceVersion)
     own.listen({ changed: () => reconciler.add(name) })
     const labelSelector = `frrk8s.metallb.io/node=${nodeName}`
     const sessions = informer({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, sessionIn)
-    const nodes = informer({ ...frrK8sCollections.nodeStates, fieldSelector: `metadata.name=${nodeName}` }, nodeStateIn)
+    const nodes = informer(selectByName(frrK8sCollections.nodeStates, nodeName), nodeStateIn)
     watching = { sessions, nodes }
     sessions.listen({ changed: publish, listed: publish })
     nodes.listen({ changed: publish, listed: publish })
@@ -151,7 +130,7 @@ export function createFrrK8sHost({
     conflicts = { of, names: [] }
     const listed = await cluster.request({ verb: "list", path, resource })
     const spec = desired?.spec
-    const others = listed.ok ? asArray(getObjectAt(listed.value)["items"]).filter(isObject) : []
+    const others = listed.ok ? getListItems(listed.value) : []
     if (spec !== undefined) conflicts = { of, names: findConflictingFrrConfigurations(spec, name, others) }
     publish()
   }

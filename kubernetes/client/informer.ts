@@ -66,9 +66,7 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
         if (warned) return
         warned = true
         const install = installedBy === undefined ? "apply deploy/crds" : `install ${installedBy}`
-        log.warn(`the cluster has no CRD for ${kind} (${apiVersion}); ${install}`, {
-          resource,
-        })
+        log.warn(`the cluster has no CRD for ${kind} (${apiVersion}); ${install}`, { resource })
       },
       unwatchable(reason) {
         if (unwatchable) return

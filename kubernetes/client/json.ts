@@ -18,6 +18,12 @@ export function getObjectAt(value: unknown, ...path: string[]): JsonObject {
 /** Returns the value if it is an array, and `[]` otherwise. */
 export const asArray = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])
 
+/** Returns the objects in an array, or `[]` for any other value. */
+export const asObjectArray = (value: unknown): JsonObject[] => asArray(value).filter(isObject)
+
+/** Returns the items of a list response. */
+export const getListItems = (list: unknown): JsonObject[] => asObjectArray(getObjectAt(list)["items"])
+
 /** Returns the value if it is a string, and `""` otherwise. */
 export const asString = (value: unknown): string => (typeof value === "string" ? value : "")
 
@@ -34,19 +40,6 @@ export function asStringMap(value: unknown): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(value).filter((entry): entry is [string, string] => typeof entry[1] === "string"),
   )
-}
-
-/** Returns `{ [name]: value }` for a non-empty string, and `{}` otherwise. */
-export function pickOptionalString<Name extends string>(name: Name, value: unknown): { readonly [K in Name]?: string } {
-  return typeof value === "string" && value !== "" ? ({ [name]: value } as { readonly [K in Name]?: string }) : {}
-}
-
-/** Returns `{ [name]: value }` for a boolean, and `{}` otherwise. */
-export function pickOptionalBoolean<Name extends string>(
-  name: Name,
-  value: unknown,
-): { readonly [K in Name]?: boolean } {
-  return typeof value === "boolean" ? ({ [name]: value } as { readonly [K in Name]?: boolean }) : {}
 }
 
 /** Parses JSON. Returns undefined if it is invalid. */

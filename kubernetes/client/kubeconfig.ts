@@ -7,7 +7,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { describeAuthenticationFailure } from "./authentication.ts"
 import type { Credentials } from "./http.ts"
-import { describeKubeconfig } from "./kubeconfig-name.ts"
+import { describeKubeconfig } from "./default-config.ts"
 import type { ClusterLogin, PodPort } from "./login.ts"
 import { forwardPort } from "./port-forward.ts"
 import type { ClientClock } from "./time.ts"
@@ -63,7 +63,7 @@ async function credentialsOf(config: KubeConfig): Promise<Credentials> {
 function readConfigs(files: readonly string[]): Result<KubeConfig, string> {
   const merged = new KubeConfig()
   const missing = <T extends { readonly name: string }>(have: readonly T[], more: readonly T[]) =>
-    more.filter(({ name }) => have.every((one) => one.name !== name))
+    more.filter(({ name }) => have.every((entry) => entry.name !== name))
   for (const file of files) {
     const read = readConfig(file)
     if (!read.ok) return read

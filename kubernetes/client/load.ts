@@ -1,11 +1,10 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type Cluster, connectCluster } from "./cluster.ts"
-import { describeKubeconfig } from "./kubeconfig-name.ts"
 import type { ClusterLogin } from "./login.ts"
 import { loadPlainLogin } from "./plain-kubeconfig.ts"
 import { loadServiceAccountLogin } from "./service-account.ts"
-import { systemClock, type ClientClock } from "./time.ts"
-import { getHomeKubeconfigPath, findDefaultKubeconfig } from "./default-config.ts"
+import { systemClock, type ClientClock, waitWithTimeout } from "./time.ts"
+import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig } from "./default-config.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
 export interface LoadOptions {
@@ -29,8 +28,8 @@ export async function loadCluster(options: LoadOptions = {}): Promise<Result<Clu
   const { login, from } = found.value
   try {
     // Loads the credentials once, so that a broken plugin or missing file fails here and not in every watch.
-    const failed = await timesOut(time, credentialTimeoutMs, login.credentials())
-    if (failed) return err(`${from}: no credentials after ${credentialTimeoutMs / 1000} s`)
+    const credentials = await waitWithTimeout(time, credentialTimeoutMs, login.credentials())
+    if (credentials === undefined) return err(`${from}: no credentials after ${credentialTimeoutMs / 1000} s`)
   } catch (thrown) {
     return err(`${from}: ${login.failure(thrown)}`)
   }
@@ -69,17 +68,4 @@ async function byKubeconfig(files: readonly string[], context: string | undefine
   const { loadKubeconfigLogin } = await import("./kubeconfig.ts")
   const login = loadKubeconfigLogin(files, context)
   return login.ok ? ok({ login: login.value, from: describeKubeconfig(files) }) : login
-}
-
-/** Returns true if `work` does not complete within the limit. */
-async function timesOut(time: ClientClock, limitMs: number, work: Promise<unknown>): Promise<boolean> {
-  let cancel = () => {}
-  const late = new Promise<boolean>((resolve) => {
-    cancel = time.after(limitMs, () => resolve(true))
-  })
-  try {
-    return await Promise.race([work.then(() => false), late])
-  } finally {
-    cancel()
-  }
 }

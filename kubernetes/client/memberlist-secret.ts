@@ -3,7 +3,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import { secretCollection } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
-import { asArray, getObjectAt } from "./json.ts"
+import { getListItems } from "./json.ts"
 import { getUid } from "./metadata.ts"
 import { computeBackoffMs, sleep, systemClock, type ClientClock } from "./time.ts"
 
@@ -32,7 +32,7 @@ export async function ensureMemberlistSecret(
   const query = { fieldSelector: `metadata.name=${name}` }
   const listed = await requestWithRetries({ verb: "list", path, resource, query })
   if (!listed.ok) return failure("read", listed.error)
-  if (asArray(getObjectAt(listed.value)["items"]).length > 0) return ok("present")
+  if (getListItems(listed.value).length > 0) return ok("present")
   if (deployment === "")
     return err(
       `cannot create the memberlist Secret ${namespace}/${name} without the name of the Deployment that owns it`,
@@ -43,7 +43,7 @@ export async function ensureMemberlistSecret(
   if (!owner.ok) return err(`cannot read Deployment ${namespace}/${deployment}: ${owner.error.message}`)
 
   const secretkey = randomBytes(16).toString("base64").replace(/=+$/, "")
-  const uid = getUid(getObjectAt(owner.value))
+  const uid = getUid(owner.value)
   const created = await requestWithRetries({
     verb: "create",
     path,

@@ -1,15 +1,18 @@
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
+import { getObjectAt, asString, asObjectArray } from "./json.ts"
 
 /** Returns `metadata.resourceVersion`, or an empty string. */
-export const getResourceVersion = (object: JsonObject) => asString(getObjectAt(object, "metadata")["resourceVersion"])
+export const getResourceVersion = (object: unknown) => asString(getObjectAt(object, "metadata")["resourceVersion"])
+/** Returns `metadata.name`, or an empty string. */
+export const getName = (object: unknown) => asString(getObjectAt(object, "metadata")["name"])
 /** Returns `metadata.uid`, or an empty string. */
-export const getUid = (object: JsonObject) => asString(getObjectAt(object, "metadata")["uid"])
+export const getUid = (object: unknown) => asString(getObjectAt(object, "metadata")["uid"])
 
 /** Compares two resourceVersions of one resource, which are increasing decimal numbers (KEP 5504). */
 export function isVersionAtLeast(version: string, other: string): boolean {
   return version.length === other.length ? version >= other : version.length > other.length
 }
 
+/** An entry of `metadata.ownerReferences`. */
 export interface OwnerReference {
   readonly apiVersion: string
   readonly kind: string
@@ -23,7 +26,7 @@ export function withOwnerReference(
   owner: OwnerReference | undefined,
 ): readonly unknown[] | undefined {
   if (owner === undefined) return undefined
-  const references = asArray(present).filter(isObject)
+  const references = asObjectArray(present)
   const pods = references.filter(({ kind }) => kind === "Pod")
   if (pods.length === 1 && pods[0]?.["uid"] === owner.uid) return undefined
   return [...references.filter(({ kind }) => kind !== "Pod"), owner]

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
-import { type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
+import { type JsonObject, asArray, getObjectAt } from "./json.ts"
+import { getUid } from "./metadata.ts"
 
 /** The cache of one collection, keyed by `namespace/name`, or by name for cluster-scoped objects. */
 export interface ObjectCache<T> {
@@ -30,7 +31,7 @@ export function createObjectCache<T>(
   const uids = new Map<string, string>()
 
   function convert(key: string, object: JsonObject): CacheEntry<T> {
-    const uid = asString(getObjectAt(object, "metadata")["uid"])
+    const uid = getUid(object)
     return { uid, value: keep(withoutManagedFields(object), uids.get(key) === uid ? values.get(key) : undefined) }
   }
 

@@ -1,7 +1,6 @@
 import { ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
-import type { ApiFailure } from "./failure.ts"
-import { getObjectAt } from "./json.ts"
+import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { ClientLog } from "./log.ts"
 import { type OwnerReference, getUid } from "./metadata.ts"
 
@@ -29,8 +28,8 @@ export function createPodOwnerLookup(
   async function readPod(name: string, signal: AbortSignal): Promise<OwnerResult> {
     const path = `/api/v1/namespaces/${namespace}/pods/${name}`
     const fetched = await cluster.request({ verb: "get", path, resource: "pods", signal })
-    if (fetched.ok) return ok({ apiVersion: "v1", kind: "Pod", name, uid: getUid(getObjectAt(fetched.value)) })
-    if (fetched.error.kind === "unreachable" || fetched.error.status !== 404) return fetched
+    if (fetched.ok) return ok({ apiVersion: "v1", kind: "Pod", name, uid: getUid(fetched.value) })
+    if (!isNotFound(fetched.error)) return fetched
     log.warn(
       `there is no Pod ${namespace}/${name}: status objects will have no owner, and will not be garbage-collected`,
     )

@@ -3,7 +3,7 @@ import path from "node:path"
 import { parse } from "yaml"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Credentials } from "./http.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
+import { isObject, type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
 import type { ClusterLogin } from "./login.ts"
 
 const plainCluster = [
@@ -84,9 +84,7 @@ function readObject(file: string): JsonObject | undefined {
 }
 
 function entryOf(config: JsonObject | undefined, list: string, field: string, name: string): JsonObject | undefined {
-  const entry = asArray(config?.[list])
-    .filter(isObject)
-    .find((one) => one["name"] === name)
+  const entry = asObjectArray(config?.[list]).find((candidate) => candidate["name"] === name)
   return entry && getObjectAt(entry, field)
 }
 

@@ -3,7 +3,7 @@ import type { ServiceFacts } from "../../config/facts.ts"
 import type { Cluster } from "./cluster.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isNotFound } from "./failure.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "./json.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString, getListItems, asObjectArray } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { sleep, type ClientClock, formatTimestamp } from "./time.ts"
@@ -46,24 +46,24 @@ export function createPodReadinessWriter(
     const query = { fieldSelector: `spec.nodeName=${node}`, resourceVersion: 0 }
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
-    const pods = asArray(getObjectAt(listed.value)["items"]).filter(isObject)
+    const pods = getListItems(listed.value)
     // kube-proxy applies the first endpoint change at once, and later ones a second later. Pods behind LoadBalancer Services are
     // therefore written first.
     const known = [...services().values()].map(({ facts }) => facts)
-    const { first = [], then = [] } = Object.groupBy(pods, (pod) =>
-      isBehindLoadBalancer(pod, known) ? "first" : "then",
+    const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
+      isBehindLoadBalancer(pod, known) ? "urgent" : "others",
     )
     const change = desired === "not-ready" ? notReady : restoredReady
-    const early = await writeAll(first, change, signal)
+    const early = await writeAll(urgent, change, signal)
     if (early.kind !== "done") return early
     const isReady = desired === "as-they-are"
-    const earlySlices = await writeEndpoints(first, isReady, signal)
+    const earlySlices = await writeEndpoints(urgent, isReady, signal)
     // Pause even if nothing was written, because another controller may just have written these Pods.
-    if (desired === "not-ready" && first.length > 0) await sleep(time, headStartMs, signal)
+    if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
-    const late = await writeAll(then, change, signal)
+    const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
-    const lateSlices = await writeEndpoints(then, isReady, signal)
+    const lateSlices = await writeEndpoints(others, isReady, signal)
     // A lasting error, such as a missing right, is not retried: its back-off would delay the next change of the Pods.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     if (failure?.kind === "failed" && failure.isPermanent)
@@ -87,7 +87,7 @@ export function createPodReadinessWriter(
       return ready === undefined ? [] : [{ pod, ready }]
     })
     for (let i = 0; i < changes.length; i += maxParallelWrites) {
-      const written = await Promise.all(changes.slice(i, i + maxParallelWrites).map((one) => write(one, signal)))
+      const written = await Promise.all(changes.slice(i, i + maxParallelWrites).map((update) => write(update, signal)))
       for (const response of written) {
         // A Pod that is gone needs no condition.
         if (!response.ok && !isNotFound(response.error)) return toReconcileResult(response.error)
@@ -129,18 +129,16 @@ function isBehindLoadBalancer(pod: JsonObject, services: readonly ServiceFacts[]
   const { namespace, labels } = getObjectAt(pod, "metadata")
   const own = asStringMap(labels)
   return services.some(
-    ({ type, namespace: its, selector }) =>
-      type === "LoadBalancer" &&
-      its === namespace &&
-      Object.keys(selector).length > 0 &&
-      matchesSelector({ matchLabels: selector }, own),
+    (service) =>
+      service.type === "LoadBalancer" &&
+      service.namespace === namespace &&
+      Object.keys(service.selector).length > 0 &&
+      matchesSelector({ matchLabels: service.selector }, own),
   )
 }
 
 const conditionOf = (pod: JsonObject, type: string): JsonObject | undefined =>
-  asArray(getObjectAt(pod, "status")["conditions"])
-    .filter(isObject)
-    .find((condition) => condition["type"] === type)
+  asObjectArray(getObjectAt(pod, "status")["conditions"]).find((condition) => condition["type"] === type)
 
 function notReady(pod: JsonObject): JsonObject | undefined {
   if (conditionOf(pod, "Ready")?.["status"] !== "True") return undefined

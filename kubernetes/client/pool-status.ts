@@ -1,10 +1,12 @@
+import { setMostRecent } from "../../common/collections.ts"
 import type { PoolStatus } from "../../config/cluster-api.ts"
 import type { Cluster } from "./cluster.ts"
 import { metallbCollection } from "./collections.ts"
 import { isNotFound } from "./failure.ts"
-import { type JsonObject, getObjectAt, asString } from "./json.ts"
+import { type JsonObject, getObjectAt } from "./json.ts"
 import type { ClientLog } from "./log.ts"
-import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
+import { getName } from "./metadata.ts"
+import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { ClientClock } from "./time.ts"
 
 const counters = ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"] as const
@@ -14,23 +16,15 @@ const maxPools = 10_000
 export function createPoolStatusWriter(cluster: Cluster, namespace: string, log: ClientLog, time: ClientClock) {
   const desiredByPool = new Map<string, PoolStatus>()
   const { path, resource } = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
-  const reconciler: Reconciler = startReconciler({
-    description: "statuses of pools",
-    workers: 2,
-    reconcile,
-    log,
-    time,
-  })
+  const reconciler = startReconciler({ description: "statuses of pools", workers: 2, reconcile, log, time })
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByPool.get(name)
     if (desired === undefined) return { kind: "done", hasWritten: false }
     const fetched = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, exact: true, signal })
-    if (!fetched.ok) {
-      // If the pool is recreated, the watch requeues it.
-      const isDeleted = isNotFound(fetched.error)
-      return isDeleted ? { kind: "done", hasWritten: false } : toReconcileResult(fetched.error)
-    }
+    // If a deleted pool is recreated, the watch requeues it.
+    if (!fetched.ok)
+      return isNotFound(fetched.error) ? { kind: "done", hasWritten: false } : toReconcileResult(fetched.error)
     const pool = getObjectAt(fetched.value)
     if (hasStatus(pool, desired, (present, wanted) => present === wanted)) return { kind: "done", hasWritten: false }
     const { name: _, ...status } = desired
@@ -47,10 +41,7 @@ export function createPoolStatusWriter(cluster: Cluster, namespace: string, log:
   return {
     reconciler,
     write(status: PoolStatus): void {
-      desiredByPool.delete(status.name)
-      desiredByPool.set(status.name, status)
-      const [oldest] = desiredByPool.keys()
-      if (desiredByPool.size > maxPools && oldest !== undefined) desiredByPool.delete(oldest)
+      setMostRecent(desiredByPool, status.name, status, maxPools)
       reconciler.enqueue(status.name)
     },
     /**
@@ -58,7 +49,7 @@ export function createPoolStatusWriter(cluster: Cluster, namespace: string, log:
      * unnoticed.
      */
     observe(pool: JsonObject): void {
-      const name = asString(getObjectAt(pool, "metadata")["name"])
+      const name = getName(pool)
       const desired = desiredByPool.get(name)
       if (desired !== undefined && !hasStatus(pool, desired, (present, wanted) => Number(present) === Number(wanted)))
         reconciler.add(name)

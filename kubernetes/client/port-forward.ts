@@ -2,8 +2,9 @@ import { type KubeConfig, PortForward } from "@kubernetes/client-node"
 import { Duplex, PassThrough } from "node:stream"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type ApiFailure, toUnreachableFailure } from "./failure.ts"
+import { asString, getObjectAt } from "./json.ts"
 import type { PodPort } from "./login.ts"
-import type { ClientClock } from "./time.ts"
+import { type ClientClock, waitWithTimeout } from "./time.ts"
 
 const openWithinMs = 10_000
 
@@ -17,6 +18,7 @@ export async function forwardPort(
   at: PodPort,
 ): Promise<Result<Duplex, ApiFailure>> {
   const { namespace, pod, port } = at
+  const fail = (reason: string) => err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: ${reason}`))
   const input = new PassThrough()
   const output = new PassThrough()
   const errors = new PassThrough()
@@ -31,27 +33,23 @@ export async function forwardPort(
     (socket) => ok(typeof socket === "function" ? socket() : socket),
     // The library's error event; its message names the status and no credential.
     (thrown: unknown) =>
-      err(
-        toUnreachableFailure(
-          messageOf(thrown).endsWith(" 403")
-            ? `you may not forward ports to Pods of ${namespace} (right: create pods/portforward)`
-            : `port ${port} of Pod ${namespace}/${pod}: ${messageOf(thrown)}`,
-        ),
-      ),
+      messageOf(thrown).endsWith(" 403")
+        ? err(
+            toUnreachableFailure(`you may not forward ports to Pods of ${namespace} (right: create pods/portforward)`),
+          )
+        : fail(messageOf(thrown)),
   )
-  const opened = await withTimeout(time, opening)
+  const opened = await waitWithTimeout(time, openWithinMs, opening)
   if (opened === undefined) {
     void opening.then((late) => late.ok && late.value?.close())
-    return err(
-      toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: no answer within ${openWithinMs / 1000} s`),
-    )
+    return fail(`no answer within ${openWithinMs / 1000} s`)
   }
   if (!opened.ok) return opened
   const socket = opened.value
-  if (!socket) return err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: no connection`))
+  if (!socket) return fail("no connection")
   if (firstError !== undefined) {
     socket.close()
-    return err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: ${firstError}`))
+    return fail(firstError)
   }
   socket.addEventListener("close", () => output.end(), { once: true })
   const stream = Duplex.from({ writable: input, readable: output })
@@ -59,17 +57,4 @@ export async function forwardPort(
   return ok(stream)
 }
 
-function withTimeout<T>(time: ClientClock, work: Promise<T>): Promise<T | undefined> {
-  return new Promise((resolve) => {
-    const cancel = time.after(openWithinMs, () => resolve(undefined))
-    void work.then((value) => {
-      cancel()
-      resolve(value)
-    })
-  })
-}
-
-function messageOf(thrown: unknown): string {
-  const message = typeof thrown === "object" && thrown !== null && "message" in thrown ? thrown.message : undefined
-  return typeof message === "string" && message !== "" ? message : "refused"
-}
+const messageOf = (thrown: unknown): string => asString(getObjectAt(thrown)["message"]) || "refused"

@@ -1,3 +1,4 @@
+import { setMostRecent } from "../../common/collections.ts"
 import { type WorkQueueCounts, createWorkQueueMeter, type WorkResult } from "../../common/work-meter.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiFailure } from "./failure.ts"
@@ -70,6 +71,7 @@ const quietMs = 60_000
 const maxPermanentBackoffMs = 300_000
 const loggedReasons = 20
 
+/** Starts a reconciler with an empty queue. An exception in `reconcile` is logged and counts as a permanent failure. */
 export function startReconciler({ description, workers, reconcile, log, time }: ReconcilerOptions): Reconciler {
   const ready = new Set<string>()
   const delayed = new Map<string, { readonly atMs: number; readonly cancel: () => void }>()
@@ -185,7 +187,8 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
       if (result.kind === "failed") failed(key, result.reason)
       requeueAfter(key, backOff.failedUntilMs - nowMs)
     }
-    remember(key, backOff)
+    if (backOff.failures > 0 || backOff.restored > 0) setMostRecent(backOffs, key, backOff, maxBackOffKeys)
+    else backOffs.delete(key)
   }
 
   function failed(key: string, reason: string): void {
@@ -199,13 +202,6 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
     if (!failing.delete(key) || failing.size > 0) return
     reasons.clear()
     log.info(`the ${description} can be written again`)
-  }
-
-  function remember(key: string, backOff: BackOffState): void {
-    backOffs.delete(key)
-    if (backOff.failures > 0 || backOff.restored > 0) backOffs.set(key, backOff)
-    const [oldest] = backOffs.keys()
-    if (backOffs.size > maxBackOffKeys && oldest !== undefined) backOffs.delete(oldest)
   }
 
   function forget(): void {

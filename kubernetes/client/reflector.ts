@@ -1,6 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
+import { getResourceVersion } from "./metadata.ts"
 import { type ObjectCache, type CacheEntry, createObjectCache, getCacheKey } from "./object-cache.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "./json.ts"
@@ -140,11 +141,8 @@ export class Reflector<T> {
   }
 
   #backOff(minMs = 0): Promise<void> {
-    return sleep(
-      this.#time,
-      Math.max(minMs, computeBackoffMs(this.#failures++, this.#time.random())),
-      this.#stopped.signal,
-    )
+    const delayMs = Math.max(minMs, computeBackoffMs(this.#failures++, this.#time.random()))
+    return sleep(this.#time, delayMs, this.#stopped.signal)
   }
 
   #failure(reason: string, retryAfterMs?: number): Outcome {
@@ -184,7 +182,7 @@ export class Reflector<T> {
         timeoutMs: 60_000,
       })
       if (!page.ok) return this.#outcomeOf(page.error)
-      version = resourceVersionOf(page.value)
+      version = getResourceVersion(page.value)
       const { items, metadata } = getObjectAt(page.value)
       // Some servers encode an empty list as null.
       if (version === "" || !(Array.isArray(items) || items === null))
@@ -247,7 +245,7 @@ export class Reflector<T> {
     for (let failures = 0; !signal.aborted; failures++) {
       const page = await this.#cluster.request(this.#request("list", { limit: 1, labelSelector: undefined }, signal))
       if (page.ok) {
-        const current = resourceVersionOf(page.value)
+        const current = getResourceVersion(page.value)
         if (signal.aborted || !(Number.parseInt(current, 10) < Number(from))) return
         this.#on.disconnected(`${this.#collection.resource}: the resourceVersion went back from ${from} to ${current}`)
         return this.relist()
@@ -293,7 +291,7 @@ export class Reflector<T> {
       if (status === 504) this.#resourceVersion = undefined
       return status === 410 ? { kind: "expired" } : this.#failure(asString(object["message"]) || `status ${status}`)
     }
-    const version = resourceVersionOf(object)
+    const version = getResourceVersion(object)
     const key = getCacheKey(object)
     if (version === "") return malformed()
     if (event["type"] !== "BOOKMARK") {
@@ -306,5 +304,3 @@ export class Reflector<T> {
     return undefined
   }
 }
-
-const resourceVersionOf = (object: unknown): string => asString(getObjectAt(object, "metadata")["resourceVersion"])

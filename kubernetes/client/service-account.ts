@@ -11,7 +11,7 @@ export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: st
   return {
     server: `https://${isIPv6(host) ? `[${host}]` : host}:${port}`,
     context: "the Pod's service account",
-    namespace: namespaceFrom(read),
+    namespace: readOptionalFile(`${root}${directory}/namespace`),
     credentials: async () => ({
       headers: { Authorization: `Bearer ${read("token").trim()}` },
       tls: { ca: read("ca.crt") },
@@ -26,17 +26,11 @@ export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: st
 }
 
 /** Returns the ServiceAccount token of this Pod, or undefined outside a Pod. */
-export function readPodToken(): string | undefined {
-  try {
-    return readFileSync(`${directory}/token`, "utf8").trim()
-  } catch {
-    return undefined
-  }
-}
+export const readPodToken = (): string | undefined => readOptionalFile(`${directory}/token`)
 
-function namespaceFrom(read: (name: string) => string): string | undefined {
+function readOptionalFile(file: string): string | undefined {
   try {
-    return read("namespace").trim()
+    return readFileSync(file, "utf8").trim()
   } catch {
     return undefined
   }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { DesiredServiceConditions, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { isObject, asArray, getObjectAt } from "./json.ts"
+import { getObjectAt, asObjectArray } from "./json.ts"
 import type { ClientLog } from "./log.ts"
 import { getUid } from "./metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
@@ -18,7 +18,7 @@ export function createServiceConditionWriter(writer: StatusWriter, log: ClientLo
   async function reconcile(key: string): Promise<ReconcileResult> {
     const service = writer.newest(key)
     if (service === undefined) return { kind: "done", hasWritten: false }
-    const present = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
+    const present = asObjectArray(getObjectAt(service, "status")["conditions"])
     const changed: Record<string, ServiceCondition> = {}
     for (const [type, services] of desired) {
       const wanted = services.get(key)

@@ -4,14 +4,15 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { serviceReportSpec } from "../resources/service-report.ts"
 import { serviceReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { type SpeakerReportsOptions, createSpeakerReportWriter } from "./speaker-reports.ts"
+import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
+import type { WriterContext } from "./writer.ts"
 
 const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
-export const createServiceReportWriter = (options: SpeakerReportsOptions) =>
-  createSpeakerReportWriter(serviceReportCollection(options.namespace), specOf, options)
+export const createServiceReportWriter = (context: WriterContext) =>
+  createSpeakerReportWriter(serviceReportCollection(context.namespace), specOf, context)
 
 function specOf({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
   const named = findings.map(({ service, uid, reason, message, nodes }) => {

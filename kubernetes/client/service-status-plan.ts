@@ -1,6 +1,6 @@
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray } from "./json.ts"
+import { type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray, asObjectArray } from "./json.ts"
 import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 
 /** This file plans the writes of ServiceL2Status and ServiceBGPStatus objects. */
@@ -104,9 +104,7 @@ export function parseStatusObject(kind: ServiceStatusKind, object: JsonObject): 
   const list =
     kind === "bgp"
       ? asStringArray(status["peers"])
-      : asArray(status["interfaces"])
-          .filter(isObject)
-          .map((entry) => asString(entry["name"]))
+      : asObjectArray(status["interfaces"]).map((entry) => asString(entry["name"]))
   const service = serviceName || serviceNamespace ? `${asString(serviceNamespace)}/${asString(serviceName)}` : ""
   return {
     name: asString(metadata["name"]),

@@ -2,14 +2,12 @@ import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
-import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, metallbCollection } from "./collections.ts"
+import type { ApiRequest } from "./cluster.ts"
+import { metallbCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Informer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
-import type { ClientLog } from "./log.ts"
-import { isVersionAtLeast } from "./metadata.ts"
-import type { PodOwnerLookup } from "./own-pod.ts"
+import { isVersionAtLeast, type OwnerReference, getName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   buildStatusLabels,
@@ -24,27 +22,13 @@ import {
   parseStatusObject,
   type DesiredStatusObject,
 } from "./service-status-plan.ts"
-import type { ClientClock } from "./time.ts"
-
-export interface ServiceStatusesOptions {
-  readonly kind: ServiceStatusKind
-  readonly cluster: Cluster
-  readonly namespace: string
-  readonly ownPod: PodOwnerLookup
-  readonly informer: (
-    collection: Collection,
-    keep: (object: JsonObject) => StatusObject | undefined,
-  ) => Informer<StatusObject>
-  readonly log: ClientLog
-  readonly time: ClientClock
-}
+import { mergePatch, type WriterContext } from "./writer.ts"
 
 const kinds = {
   layer2: { resource: "servicel2statuses", kind: "ServiceL2Status", generateName: "l2-" },
   bgp: { resource: "servicebgpstatuses", kind: "ServiceBGPStatus", generateName: "bgp-" },
 } as const
 
-const mergePatch = "application/merge-patch+json"
 // How long the watch may take to deliver our own write. After that, the object is read directly.
 const watchLagMs = 10_000
 
@@ -52,17 +36,11 @@ const watchLagMs = 10_000
  * Reconciles the status objects of the Services that this node announces. Results of our own writes override the cache
  * until the watch catches up, which avoids duplicate writes.
  */
-export function createServiceStatusWriter({
-  kind,
-  cluster,
-  namespace,
-  ownPod,
-  informer,
-  log,
-  time,
-}: ServiceStatusesOptions) {
+export function createServiceStatusWriter(kind: ServiceStatusKind, context: WriterContext) {
+  const { cluster, namespace, ownPod, informer, log, time } = context
   const names = kinds[kind]
-  const { path, resource, apiVersion } = metallbCollection(namespace, names.resource, names.kind)
+  const collection = metallbCollection(namespace, names.resource, names.kind)
+  const { path, resource, apiVersion } = collection
   const reconciler = startReconciler({ description: `${names.kind} objects`, workers: 4, reconcile, log, time })
   let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
   let following: Informer<StatusObject> | undefined
@@ -84,13 +62,11 @@ export function createServiceStatusWriter({
     const checked = await refreshWritten(service, signal)
     if (!checked.ok) return toReconcileResult(checked.error)
     const plan = planStatus(wanted, known(service), owner.value)
-    if (isEmptyPlan(plan)) return { kind: "done", hasWritten: false, ...requeueIfPending(service) }
-    const done = await perform(plan, wanted, owner.value, signal)
-    if (!done.ok) return toReconcileResult(done.error)
-    return { kind: "done", hasWritten: true, ...requeueIfPending(service) }
+    const hasWritten = !isEmptyPlan(plan)
+    const performed = hasWritten ? await perform(plan, wanted, owner.value, signal) : ok(undefined)
+    if (!performed.ok) return toReconcileResult(performed.error)
+    return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
   }
-
-  const requeueIfPending = (service: ServiceKey) => (written.has(service) ? { requeueAfterMs: watchLagMs } : {})
 
   /** Rereads written objects that the watch has not delivered in time. */
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
@@ -113,7 +89,7 @@ export function createServiceStatusWriter({
   async function perform(
     plan: StatusPlan,
     wanted: DesiredStatusObject,
-    owner: Parameters<typeof planStatus>[2],
+    owner: OwnerReference | undefined,
     signal: AbortSignal,
   ): Promise<Result<void, ApiFailure>> {
     const send = (request: Omit<ApiRequest, "signal">) => cluster.request({ ...request, signal })
@@ -192,12 +168,12 @@ export function createServiceStatusWriter({
 
   function start(nodeName: string): Informer<StatusObject> {
     // The layer 2 announcer also deletes stale objects of other nodes, so it watches all.
-    const own = kind === "bgp" ? { labelSelector: `${statusLabels.node}=${nodeName}` } : {}
-    const started = informer({ ...metallbCollection(namespace, names.resource, names.kind), ...own }, (object) => {
+    const labelSelector = kind === "bgp" ? `${statusLabels.node}=${nodeName}` : undefined
+    const started = informer(omitUndefined({ ...collection, labelSelector }), (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
       const found = parseStatusObject(kind, object)
       if (found === undefined)
-        log.error(`${names.kind} ${asString(getObjectAt(object, "metadata")["name"])} lacks a label; it is ignored`, {
+        log.error(`${names.kind} ${getName(object)} lacks a label; it is ignored`, {
           labels: Object.values(statusLabels),
         })
       return found

@@ -3,12 +3,13 @@ import { validateSchema } from "../../config/resources/check.ts"
 import { silentNodeReportSpec } from "../resources/silent-node-report.ts"
 import { silentNodeCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { type SpeakerReportsOptions, createSpeakerReportWriter } from "./speaker-reports.ts"
+import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
+import type { WriterContext } from "./writer.ts"
 
 /** Writes this node's SilentNodeReport. */
-export const createSilentNodeReportWriter = (options: SpeakerReportsOptions) =>
-  createSpeakerReportWriter(silentNodeCollection(options.namespace), specOf, options, { isUrgent: true })
+export const createSilentNodeReportWriter = (context: WriterContext) =>
+  createSpeakerReportWriter(silentNodeCollection(context.namespace), specOf, context, { isUrgent: true })
 
 function specOf({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {
   const sinceMs = Math.max(0, nowMs - wallMs)

@@ -1,27 +1,16 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isNotFound } from "./failure.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import type { Cluster } from "./cluster.ts"
 import type { Collection } from "./collections.ts"
 import { sendHedged } from "./hedge.ts"
 import type { JsonObject } from "./json.ts"
-import type { ClientLog } from "./log.ts"
-import type { PodOwnerLookup } from "./own-pod.ts"
-import type { ClientClock } from "./time.ts"
-
-export interface SpeakerReportsOptions {
-  readonly cluster: Cluster
-  readonly namespace: string
-  readonly ownPod: PodOwnerLookup
-  readonly log: ClientLog
-  readonly time: ClientClock
-}
+import type { WriterContext } from "./writer.ts"
 
 /** Creates a writer for a report object that is named after this node. With `isUrgent`, a hanging write is repeated. */
 export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
   { path, resource, apiVersion, kind }: Collection,
   specOf: (report: Report, wallMs: number) => JsonObject,
-  { cluster, namespace, ownPod, log, time }: SpeakerReportsOptions,
+  { cluster, namespace, ownPod, log, time }: WriterContext,
   { isUrgent = false } = {},
 ) {
   const reconciler = startReconciler({ description: kind, workers: 1, reconcile, log, time })

@@ -4,7 +4,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Cluster } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "./json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "./json.ts"
 import { isVersionAtLeast, getUid, getResourceVersion } from "./metadata.ts"
 import { type ClientClock, formatTimestamp } from "./time.ts"
 
@@ -102,11 +102,12 @@ const changedStatus = (service: JsonObject, change: JsonObject): JsonObject => (
 export function withServiceStatus(service: JsonObject, wanted: ServiceStatusWrite, wallMs: number): JsonObject {
   const { ingress, annotations, conditions } = wanted
   const same = (ip: string) => parseIp(ip) ?? ip
-  const entries = asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).filter(isObject)
+  const entries = asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"])
   const next = ingress.map((ip) => entries.find((entry) => same(asString(entry["ip"])) === same(ip)) ?? { ip })
   const metadata = {
     ...getObjectAt(service, "metadata"),
-    annotations: merged(getObjectAt(service, "metadata", "annotations"), annotations),
+    // Undefined values are omitted from the JSON, which removes the annotation.
+    annotations: { ...getObjectAt(service, "metadata", "annotations"), ...annotations },
   }
   return changedStatus(
     { ...service, metadata },
@@ -138,11 +139,6 @@ function conditionEntry(
   const isUnchanged = before?.["status"] === condition.status && asString(before["lastTransitionTime"]) !== ""
   const lastTransitionTime = isUnchanged ? before["lastTransitionTime"] : formatTimestamp(wallMs)
   return { ...before, type, ...condition, lastTransitionTime }
-}
-
-function merged(present: JsonObject, wanted: ServiceStatusWrite["annotations"]): JsonObject {
-  // Undefined values are omitted from the JSON, which removes the annotation.
-  return { ...present, ...wanted }
 }
 
 function outcomeOf(error: ApiFailure): WriteOutcome {

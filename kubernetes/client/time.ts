@@ -4,6 +4,7 @@ export interface ClientClock {
   wallMs(): number
   /** Milliseconds on a monotonic clock. */
   monotonicMs(): number
+  /** Calls `run` after the delay. Returns a function that cancels the timer. */
   after(delayMs: number, run: () => void): () => void
   /** Returns a uniformly distributed number in [0, 1). */
   random(): number
@@ -32,6 +33,17 @@ export function sleep(time: ClientClock, delayMs: number, signal: AbortSignal): 
     const cancel = time.after(delayMs, done)
     signal.addEventListener("abort", done)
   })
+}
+
+/** Waits for `work`, and returns undefined if it takes longer than `timeoutMs`. The work is not cancelled. */
+export async function waitWithTimeout<T>(
+  time: ClientClock,
+  timeoutMs: number,
+  work: Promise<T>,
+): Promise<T | undefined> {
+  const timeout = Promise.withResolvers<undefined>()
+  const cancel = time.after(timeoutMs, () => timeout.resolve(undefined))
+  return Promise.race([work, timeout.promise]).finally(cancel)
 }
 
 /** Returns the delay before retry `n` (from 0): 0.25 s · 2ⁿ up to the cap, with ±20 % jitter. */

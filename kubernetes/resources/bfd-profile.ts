@@ -5,7 +5,6 @@ import type { ResourceKind } from "./kind.ts"
 export const bfdProfileKind: ResourceKind = {
   kind: "BFDProfile",
   plural: "bfdprofiles",
-  singular: "bfdprofile",
   versions: [
     {
       name: "v1beta1",

@@ -5,7 +5,6 @@ import type { ResourceKind } from "./kind.ts"
 export const bgpAdvertisementKind: ResourceKind = {
   kind: "BGPAdvertisement",
   plural: "bgpadvertisements",
-  singular: "bgpadvertisement",
   versions: [
     {
       name: "v1beta1",

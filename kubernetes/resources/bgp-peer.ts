@@ -49,7 +49,6 @@ const columns: readonly PrinterColumn[] = [
 export const bgpPeerKind: ResourceKind = {
   kind: "BGPPeer",
   plural: "bgppeers",
-  singular: "bgppeer",
   conversion: true,
   versions: [
     {

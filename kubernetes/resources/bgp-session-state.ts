@@ -22,7 +22,6 @@ export const bgpSessionStateKind: ResourceKind = {
   group: apiGroup,
   kind: "BGPSessionState",
   plural: "bgpsessionstates",
-  singular: "bgpsessionstate",
   versions: [
     {
       name: "v1beta1",

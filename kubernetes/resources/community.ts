@@ -5,7 +5,6 @@ import type { ResourceKind } from "./kind.ts"
 export const communityKind: ResourceKind = {
   kind: "Community",
   plural: "communities",
-  singular: "community",
   versions: [
     {
       name: "v1beta1",

@@ -42,7 +42,6 @@ const status = objectField("Whether the component accepted the configuration.", 
 export const configurationStateKind: ResourceKind = {
   kind: "ConfigurationState",
   plural: "configurationstates",
-  singular: "configurationstate",
   versions: [
     {
       name: "v1beta1",

@@ -5,13 +5,14 @@ import { bgpSessionStateKind } from "./bgp-session-state.ts"
 import { communityKind } from "./community.ts"
 import { configurationStateKind } from "./configuration-state.ts"
 import { ipAddressPoolKind } from "./ip-address-pool.ts"
-import { type CustomResourceDefinition, buildCrd, type ResourceKind } from "./kind.ts"
+import { type CustomResourceDefinition, buildCrd } from "./kind.ts"
 import { l2AdvertisementKind } from "./l2-advertisement.ts"
 import { serviceReportKind } from "./service-report.ts"
 import { serviceBGPStatusKind, serviceL2StatusKind } from "./service-status.ts"
 import { silentNodeReportKind } from "./silent-node-report.ts"
 
-export const resourceKinds: readonly ResourceKind[] = [
+/** All CustomResourceDefinitions, MetalLB's and Troupe's, sorted by plural name. */
+export const customResourceDefinitions: readonly CustomResourceDefinition[] = [
   bfdProfileKind,
   bgpAdvertisementKind,
   bgpPeerKind,
@@ -24,7 +25,4 @@ export const resourceKinds: readonly ResourceKind[] = [
   serviceL2StatusKind,
   serviceReportKind,
   silentNodeReportKind,
-]
-
-/** All CustomResourceDefinitions, MetalLB's and ours, as plain data, by plural name. */
-export const customResourceDefinitions: readonly CustomResourceDefinition[] = resourceKinds.map(buildCrd)
+].map(buildCrd)

@@ -19,7 +19,6 @@ const status = objectField(
 export const ipAddressPoolKind: ResourceKind = {
   kind: "IPAddressPool",
   plural: "ipaddresspools",
-  singular: "ipaddresspool",
   versions: [
     {
       name: "v1beta1",

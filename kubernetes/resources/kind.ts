@@ -7,7 +7,6 @@ export interface ResourceKind {
   readonly group?: string
   readonly kind: string
   readonly plural: string
-  readonly singular: string
   /** The API versions of the kind. Exactly one is the storage version. */
   readonly versions: readonly ResourceVersion[]
   /** True if a webhook converts between the versions. */
@@ -103,15 +102,16 @@ const conversion = {
   },
 }
 
+/** Builds the CustomResourceDefinition of a kind. */
 export function buildCrd(resource: ResourceKind): CustomResourceDefinition {
-  const { kind, plural, singular, group: own = metallbApiGroup } = resource
+  const { kind, plural, group = metallbApiGroup } = resource
   return {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
-    metadata: { annotations, labels: { "app.kubernetes.io/part-of": "metallb" }, name: `${plural}.${own}` },
+    metadata: { annotations, labels: { "app.kubernetes.io/part-of": "metallb" }, name: `${plural}.${group}` },
     spec: omitUndefined({
-      group: own,
-      names: { kind, listKind: `${kind}List`, plural, singular },
+      group,
+      names: { kind, listKind: `${kind}List`, plural, singular: kind.toLowerCase() },
       scope: "Namespaced",
       versions: resource.versions.map(definitionVersion),
       conversion: resource.conversion === true ? conversion : undefined,

@@ -5,7 +5,6 @@ import type { ResourceKind } from "./kind.ts"
 export const l2AdvertisementKind: ResourceKind = {
   kind: "L2Advertisement",
   plural: "l2advertisements",
-  singular: "l2advertisement",
   versions: [
     {
       name: "v1beta1",

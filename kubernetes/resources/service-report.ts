@@ -47,7 +47,6 @@ export const serviceReportKind: ResourceKind = {
   group: apiGroup,
   kind: "ServiceReport",
   plural: "servicereports",
-  singular: "servicereport",
   versions: [
     {
       name: "v1beta1",

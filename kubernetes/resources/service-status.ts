@@ -35,7 +35,6 @@ const columns = (node: string): readonly PrinterColumn[] => [
 export const serviceL2StatusKind: ResourceKind = {
   kind: "ServiceL2Status",
   plural: "servicel2statuses",
-  singular: "servicel2status",
   versions: [
     {
       name: "v1beta1",
@@ -50,7 +49,6 @@ export const serviceL2StatusKind: ResourceKind = {
 export const serviceBGPStatusKind: ResourceKind = {
   kind: "ServiceBGPStatus",
   plural: "servicebgpstatuses",
-  singular: "servicebgpstatus",
   versions: [
     {
       name: "v1beta1",

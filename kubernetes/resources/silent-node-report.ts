@@ -37,7 +37,6 @@ export const silentNodeReportKind: ResourceKind = {
   group: apiGroup,
   kind: "SilentNodeReport",
   plural: "silentnodereports",
-  singular: "silentnodereport",
   versions: [
     {
       name: "v1beta1",

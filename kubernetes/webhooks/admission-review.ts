@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { toResourceFacts } from "../client/facts/resource.ts"
 import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
@@ -49,12 +50,13 @@ export function readReviewRequest(
   return ok({ kind, operation: operation as Operation, namespace, object: { ...facts, name } })
 }
 
+/** Builds the AdmissionReview that allows or denies a request. */
 export function buildAdmissionResponse({ apiVersion, uid }: AdmissionRequest, review: ReviewResult): JsonObject {
   const response =
     review.decision === "allowed"
-      ? { allowed: true, status: { code: 200 }, ...(review.warnings.length > 0 && { warnings: review.warnings }) }
+      ? { allowed: true, status: { code: 200 }, warnings: review.warnings.length > 0 ? review.warnings : undefined }
       : { allowed: false, status: { code: 403, reason: "Forbidden", message: review.text } }
-  return { apiVersion, kind: "AdmissionReview", response: { uid, ...response } }
+  return { apiVersion, kind: "AdmissionReview", response: omitUndefined({ uid, ...response }) }
 }
 
 /** Builds the response for a request that could not be processed. `code` is an HTTP status. */

@@ -6,7 +6,7 @@ import { type Collection, nodeCollection } from "../client/collections.ts"
 import { toNodeFacts } from "../client/facts/cluster.ts"
 import { configurationCollections } from "../client/facts/configuration.ts"
 import { toResourceFacts } from "../client/facts/resource.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../client/json.ts"
+import { type JsonObject, getObjectAt, asString, getListItems } from "../client/json.ts"
 import type { ExistingResourceListName } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
@@ -60,7 +60,7 @@ async function list(cluster: Cluster, { path, resource }: Collection): Promise<R
     const query = { limit: pageSize, continue: next }
     const response = await cluster.request({ verb: "list", path, resource, query, timeoutMs: listTimeoutMs })
     if (!response.ok) return err(response.error.message)
-    found.push(...asArray(getObjectAt(response.value)["items"]).filter(isObject))
+    found.push(...getListItems(response.value))
     next = asString(getObjectAt(response.value, "metadata")["continue"]) || undefined
     if (next === undefined) return ok(found)
   }

@@ -30,8 +30,10 @@ const denied = (text: string): ReviewResult => ({ decision: "denied", text })
 const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
-/** The lists that each kind is validated together with. */
-const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, readonly ExistingResourceListName[]>> = {
+type ListNames = readonly [ExistingResourceListName, ...ExistingResourceListName[]]
+
+/** The lists that each kind is validated together with. Its own list comes first. */
+const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],
   BGPAdvertisement: ["bgpAdvertisements", "pools", "nodes"],
@@ -64,11 +66,8 @@ export function reviewAdmission(
     return user ? denied(`failed to delete BFDProfile ${object.name}, used by BGPPeer ${user.name}`) : allowed
   }
   const [own] = parts[kind]
-  const facts: ConfigurationFacts = {
-    ...nothing,
-    ...existing,
-    ...(own !== undefined && { [own]: withObject(existing[own] ?? [], object) }),
-  }
+  const others = (existing[own] ?? []).filter(({ name }) => name !== object.name)
+  const facts: ConfigurationFacts = { ...nothing, ...existing, [own]: [...others, object] }
   const compiled = compileConfiguration(withoutForwardReferences(facts), { namespace: installNamespace, mode })
   if (!compiled.ok) {
     const texts = compiled.error.slice(0, maxErrorsShown).map(({ text }) => text)
@@ -90,14 +89,6 @@ const nothing: ConfigurationFacts = {
   communities: [],
   nodes: [],
   namespaces: [],
-}
-
-/** Adds the object, replacing one of the same name. */
-function withObject(
-  all: readonly { readonly name: string }[],
-  object: ResourceFacts,
-): readonly { readonly name: string }[] {
-  return [...all.filter(({ name }) => name !== object.name), object]
 }
 
 /** Removes references to objects that may be created later: BFD profiles, Secrets and community aliases. */

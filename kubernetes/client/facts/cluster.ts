@@ -1,35 +1,38 @@
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { NamespaceFacts, NodeFacts, SpeakerPodFacts, Taint } from "../../../config/facts.ts"
 import { parseIp } from "../../../protocols/ip.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../json.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../json.ts"
+import { getName } from "../metadata.ts"
 
-/** This file converts Nodes, Namespaces and speaker Pods to facts, the fields that Troupe uses. Nothing here throws. */
-
+/** Converts a Node to facts, the fields that Troupe uses. Missing or malformed fields become empty values. */
 export function toNodeFacts(node: JsonObject): NodeFacts {
   const metadata = getObjectAt(node, "metadata")
   const status = getObjectAt(node, "status")
   const addressesOfType = (wanted: string) =>
-    asArray(status["addresses"])
-      .filter(isObject)
-      .flatMap(({ type, address }) => (type === wanted ? (parseIp(asString(address)) ?? []) : []))
+    asObjectArray(status["addresses"]).flatMap(({ type, address }) =>
+      type === wanted ? (parseIp(asString(address)) ?? []) : [],
+    )
   const externalIPs = addressesOfType("ExternalIP")
   const taints = taintsOf(getObjectAt(node, "spec"))
-  return {
+  return omitUndefined({
     name: asString(metadata["name"]),
     labels: asStringMap(metadata["labels"]),
-    networkUnavailable: asArray(status["conditions"])
-      .filter(isObject)
-      .some(({ type, status }) => type === "NetworkUnavailable" && status === "True"),
+    networkUnavailable: asObjectArray(status["conditions"]).some(
+      ({ type, status }) => type === "NetworkUnavailable" && status === "True",
+    ),
     internalIPs: addressesOfType("InternalIP"),
-    ...(externalIPs.length > 0 && { externalIPs }),
-    ...(taints.length === 0 ? {} : { taints }),
-  }
+    externalIPs: externalIPs.length > 0 ? externalIPs : undefined,
+    taints: taints.length > 0 ? taints : undefined,
+  })
 }
 
 /** Returns the taints sorted and without `timeAdded`. */
 function taintsOf(spec: JsonObject): readonly Taint[] {
-  const taints = asArray(spec["taints"])
-    .filter(isObject)
-    .map(({ key, value, effect }) => ({ key: asString(key), value: asString(value), effect: asString(effect) }))
+  const taints = asObjectArray(spec["taints"]).map(({ key, value, effect }) => ({
+    key: asString(key),
+    value: asString(value),
+    effect: asString(effect),
+  }))
   const order = ({ key, effect }: Taint) => `${key} ${effect}`
   return taints.sort((a, b) => (order(a) < order(b) ? -1 : 1))
 }
@@ -43,5 +46,5 @@ export function toNamespaceFacts(namespace: JsonObject): NamespaceFacts {
 /** Converts a speaker Pod to facts. Returns undefined while it has no IP address. */
 export function toSpeakerPodFacts(pod: JsonObject): SpeakerPodFacts | undefined {
   const podIP = asString(getObjectAt(pod, "status")["podIP"])
-  return podIP === "" ? undefined : { name: asString(getObjectAt(pod, "metadata")["name"]), podIP }
+  return podIP === "" ? undefined : { name: getName(pod), podIP }
 }

@@ -46,6 +46,7 @@ export function createResourceReader({ kind }: Collection<ConfigurationKind>, lo
   }
 }
 
+/** Collects the cached objects into one configuration. `secrets` is undefined if Secrets are not watched. */
 export function toConfigurationFacts(
   resources: ResourceInformers,
   nodes: Informer<NodeFacts>,

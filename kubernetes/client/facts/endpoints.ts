@@ -1,14 +1,6 @@
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Endpoint, ServiceKey } from "../../../config/facts.ts"
-import {
-  isObject,
-  type JsonObject,
-  asArray,
-  getObjectAt,
-  pickOptionalBoolean,
-  pickOptionalString,
-  asString,
-  asStringArray,
-} from "../json.ts"
+import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../json.ts"
 
 /** One EndpointSlice: part of a Service's endpoints. */
 export interface EndpointSliceFacts {
@@ -24,24 +16,21 @@ export function toEndpointSliceFacts(slice: JsonObject): EndpointSliceFacts | un
   const tcpPorts = tcpPortsOf(slice)
   return {
     service: `${asString(metadata["namespace"])}/${service}`,
-    endpoints: asArray(slice["endpoints"])
-      .filter(isObject)
-      .map((endpoint) => {
-        const conditions = getObjectAt(endpoint, "conditions")
-        return {
-          addresses: asStringArray(endpoint["addresses"]),
-          ...pickOptionalString("nodeName", endpoint["nodeName"]),
-          ...(tcpPorts.length === 0 ? {} : { tcpPorts }),
-          ...pickOptionalBoolean("ready", conditions["ready"]),
-          ...pickOptionalBoolean("serving", conditions["serving"]),
-        }
-      }),
+    endpoints: asObjectArray(slice["endpoints"]).map((endpoint) => {
+      const { ready, serving } = getObjectAt(endpoint, "conditions")
+      return omitUndefined<Endpoint>({
+        addresses: asStringArray(endpoint["addresses"]),
+        nodeName: asString(endpoint["nodeName"]) || undefined,
+        tcpPorts: tcpPorts.length > 0 ? tcpPorts : undefined,
+        ready: typeof ready === "boolean" ? ready : undefined,
+        serving: typeof serving === "boolean" ? serving : undefined,
+      })
+    }),
   }
 }
 
 /** Returns the slice's numbered TCP ports. The protocol defaults to TCP. */
 const tcpPortsOf = (slice: JsonObject): readonly number[] =>
-  asArray(slice["ports"])
-    .filter(isObject)
+  asObjectArray(slice["ports"])
     .filter(({ protocol = "TCP" }) => protocol === "TCP")
     .flatMap(({ port }) => (typeof port === "number" ? [port] : []))

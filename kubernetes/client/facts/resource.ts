@@ -1,4 +1,6 @@
 import { apiGroup } from "../../../common/api-group.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { ok } from "../../../common/result.ts"
 import type { ResourceFacts } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { type SchemaProblem, validateSchema } from "../../../config/resources/check.ts"
@@ -20,6 +22,8 @@ export function toResourceFacts(
   const spec = validateSchema(specSchemas[kind], object["spec"] ?? {}, "spec")
   if (!spec.ok) return { ...spec, name }
   const own = Object.entries(asStringMap(metadata["annotations"])).filter(([key]) => key.startsWith(`${apiGroup}/`))
-  const annotations = own.length === 0 ? {} : { annotations: Object.fromEntries(own) }
-  return { ok: true, value: { name, labels: asStringMap(metadata["labels"]), ...annotations, spec: spec.value } }
+  const annotations = own.length > 0 ? Object.fromEntries(own) : undefined
+  return ok(
+    omitUndefined<ResourceFacts>({ name, labels: asStringMap(metadata["labels"]), annotations, spec: spec.value }),
+  )
 }

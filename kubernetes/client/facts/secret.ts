@@ -1,6 +1,8 @@
+import { setMostRecent } from "../../../common/collections.ts"
 import type { SecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { type JsonObject, getObjectAt, asString } from "../json.ts"
+import { getName } from "../metadata.ts"
 
 const maxCachedPasswords = 1000
 
@@ -11,7 +13,7 @@ const maxCachedPasswords = 1000
 export function createSecretReader(): (secret: JsonObject) => SecretFacts {
   const last = new Map<string, SecretText>()
   return (secret) => {
-    const name = asString(getObjectAt(secret, "metadata")["name"])
+    const name = getName(secret)
     const type = asString(secret["type"])
     if (type !== "kubernetes.io/basic-auth") return { name, type }
     const encoded = getObjectAt(secret, "data")["password"]
@@ -19,10 +21,7 @@ export function createSecretReader(): (secret: JsonObject) => SecretFacts {
     const text = Buffer.from(asString(encoded), "base64").toString()
     const before = last.get(name)
     const password = before?.holds(text) ? before : new SecretText(text)
-    last.delete(name)
-    last.set(name, password)
-    const [oldest] = last.keys()
-    if (last.size > maxCachedPasswords && oldest !== undefined) last.delete(oldest)
+    setMostRecent(last, name, password, maxCachedPasswords)
     return { name, type, password }
   }
 }

@@ -1,14 +1,14 @@
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ServiceCondition, ServiceFacts } from "../../../config/facts.ts"
 import {
-  isObject,
   type JsonObject,
   asArray,
   asNumber,
   getObjectAt,
-  pickOptionalString,
   asStringMap,
   asString,
   asStringArray,
+  asObjectArray,
 } from "../json.ts"
 
 /** Converts a Service to facts. Missing or malformed fields become empty values. */
@@ -21,7 +21,7 @@ export function toServiceFacts(service: JsonObject): ServiceFacts {
   const clusterIP = asString(spec["clusterIP"])
   const externalIPs = asStringArray(spec["externalIPs"])
   const conditions = serviceConditions(service)
-  return {
+  return omitUndefined({
     key: `${namespace}/${name}`,
     namespace,
     name,
@@ -30,23 +30,24 @@ export function toServiceFacts(service: JsonObject): ServiceFacts {
     labels: asStringMap(metadata["labels"]),
     annotations: asStringMap(metadata["annotations"]),
     type: asString(spec["type"]),
-    ...pickOptionalString("loadBalancerClass", spec["loadBalancerClass"]),
-    ...pickOptionalString("loadBalancerIP", spec["loadBalancerIP"]),
+    loadBalancerClass: asString(spec["loadBalancerClass"]) || undefined,
+    loadBalancerIP: asString(spec["loadBalancerIP"]) || undefined,
     clusterIPs: clusterIPs.length > 0 || clusterIP === "" ? clusterIPs : [clusterIP],
-    ...(externalIPs.length > 0 && { externalIPs }),
+    externalIPs: externalIPs.length > 0 ? externalIPs : undefined,
     ipFamilies: asStringArray(spec["ipFamilies"]),
     ipFamilyPolicy: asString(spec["ipFamilyPolicy"]),
     externalTrafficPolicy: asString(spec["externalTrafficPolicy"]),
     selector: asStringMap(spec["selector"]),
-    ports: asArray(spec["ports"])
-      .filter(isObject)
-      .map((port) => ({ protocol: asString(port["protocol"]) || "TCP", port: asNumber(port["port"]) })),
-    ingress: asArray(getObjectAt(service, "status", "loadBalancer")["ingress"])
-      .filter(isObject)
-      .map((entry) => ({ ip: asString(entry["ip"]) })),
-    ...pickOptionalString("foreignStatusWriter", foreignStatusWriter(metadata)),
-    ...(Object.keys(conditions).length > 0 && { conditions }),
-  }
+    ports: asObjectArray(spec["ports"]).map((port) => ({
+      protocol: asString(port["protocol"]) || "TCP",
+      port: asNumber(port["port"]),
+    })),
+    ingress: asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).map((entry) => ({
+      ip: asString(entry["ip"]),
+    })),
+    foreignStatusWriter: foreignStatusWriter(metadata) || undefined,
+    conditions: Object.keys(conditions).length > 0 ? conditions : undefined,
+  })
 }
 
 /** MetalLB's field manager is the name of its binary. */
@@ -59,7 +60,7 @@ const foreignStatusWriter = ({ managedFields }: JsonObject): string | undefined 
     .find((manager) => !ownManagers.has(manager))
 
 function serviceConditions(service: JsonObject): Readonly<Record<string, ServiceCondition>> {
-  const found = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
+  const found = asObjectArray(getObjectAt(service, "status")["conditions"])
   return Object.fromEntries(
     found.flatMap(({ type, status, reason, message }) =>
       typeof type === "string" && (status === "True" || status === "False" || status === "Unknown")

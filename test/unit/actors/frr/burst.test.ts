@@ -36,10 +36,10 @@ function started() {
     stop: async () => undefined,
   })
   const cluster = { request } as unknown as Cluster
-  const host = createFrrK8sHost({
+  const host = createFrrK8sHost("node-a", {
     cluster,
     namespace: "metallb-system",
-    nodeName: "node-a",
+
     informer,
     log: memoryLog(),
     time,

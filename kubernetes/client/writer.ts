@@ -1,0 +1,86 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { ok, type Result } from "../../common/result.ts"
+import type { ApiRequest, Cluster } from "./cluster.ts"
+import type { Collection } from "./collections.ts"
+import { type ApiFailure, isNotFound } from "./failure.ts"
+import type { Informer } from "./informer.ts"
+import { asStringMap, getObjectAt, type JsonObject } from "./json.ts"
+import type { ClientLog } from "./log.ts"
+import { getResourceVersion, withOwnerReference } from "./metadata.ts"
+import type { PodOwnerLookup } from "./own-pod.ts"
+import { type ReconcileResult, toReconcileResult } from "./reconciler.ts"
+import type { ClientClock } from "./time.ts"
+
+/** The dependencies of a writer, which reconciles the objects of one kind. */
+export interface WriterContext {
+  readonly cluster: Cluster
+  /** The namespace of the objects. */
+  readonly namespace: string
+  readonly ownPod: PodOwnerLookup
+  /** Starts an informer that stops with the `ClusterApi`. */
+  readonly informer: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>
+  readonly log: ClientLog
+  readonly time: ClientClock
+}
+
+export const mergePatch = "application/merge-patch+json"
+
+export type ObjectResult = Result<JsonObject, ApiFailure>
+/** Sends a request as part of one reconcile, and returns the object in the response. */
+export type SendRequest = (request: Omit<ApiRequest, "signal">) => Promise<ObjectResult>
+
+/** An object that this Pod owns. `spec` is used only to create it. */
+interface OwnedObject {
+  readonly collection: Collection
+  readonly name: string
+  readonly labels: Readonly<Record<string, string>>
+  readonly spec?: JsonObject
+  /** Brings the status of the existing object up to date. */
+  readonly writeStatus: (object: JsonObject, send: SendRequest) => Promise<ObjectResult>
+}
+
+/** Creates the object if it is missing, repairs its labels and owner, and then writes its status. */
+export async function reconcileOwnedObject(
+  { cluster, namespace, ownPod }: WriterContext,
+  { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
+  signal: AbortSignal,
+): Promise<ReconcileResult> {
+  let hasWritten = false
+  const send: SendRequest = async (request) => {
+    const response = await cluster.request({ ...request, signal })
+    if (!response.ok) return response
+    hasWritten ||= request.verb !== "get"
+    return ok(getObjectAt(response.value))
+  }
+  const owner = await ownPod(signal)
+  if (!owner.ok) return toReconcileResult(owner.error)
+
+  let object = await send({ verb: "get", path: `${path}/${name}`, resource })
+  if (!object.ok && isNotFound(object.error)) {
+    const metadata = omitUndefined({ name, namespace, labels, ownerReferences: owner.value && [owner.value] })
+    object = await send({ verb: "create", path, resource, body: { apiVersion, kind, metadata, spec } })
+  }
+  if (!object.ok) return toReconcileResult(object.error)
+
+  const current = getObjectAt(object.value, "metadata")
+  const currentLabels = asStringMap(current["labels"])
+  const ownerReferences = withOwnerReference(current["ownerReferences"], owner.value)
+  if (ownerReferences !== undefined || Object.entries(labels).some(([key, value]) => currentLabels[key] !== value)) {
+    const metadata = omitUndefined({ resourceVersion: getResourceVersion(object.value), labels, ownerReferences })
+    object = await send({
+      verb: "patch",
+      path: `${path}/${name}`,
+      resource,
+      contentType: mergePatch,
+      body: { metadata },
+    })
+  }
+  if (object.ok) object = await writeStatus(object.value, send)
+  return object.ok ? { kind: "done", hasWritten } : toReconcileResult(object.error)
+}
+
+/** Returns the fields that `reconcileOwnedObject` repairs, without those that change on every write. */
+export function pickReconciledFields(object: JsonObject): JsonObject {
+  const { labels, ownerReferences, uid } = getObjectAt(object, "metadata")
+  return { metadata: { labels, ownerReferences, uid }, status: object["status"] }
+}
