@@ -1,6 +1,6 @@
 // Compares one address with a thousand on one node: `node bin/with-node.mjs bench/addresses.ts [--addresses 1,1000] [--runs
 // 5]`. Of three nodes, node-1 leads all addresses and node-2 is the standby. Measures the client's ARP latency at rest, and
-// the time from `kill -9` of node-1's speaker to node-2's announcements of the first and the last address.
+// the time from the loss of node-1 to node-2's announcements of the first and the last address.
 import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -121,13 +121,17 @@ async function measure(count: number, prober: string): Promise<Row> {
       await listener.firstAnnouncements()
       const child = speakers.get("node-1")
       const exited = child && once(child, "exit")
+      const setPort = (state: string) =>
+        execFileSync("ip", ["-n", lab.switch.namespace, "link", "set", "node-1", state])
       const killedMs = nowMs()
+      setPort("down")
       child?.kill("SIGKILL")
       await exited
       const times = Object.values(await announcedBy(successor, 30_000)).sort((a, b) => a - b)
       row.firstMs.push(at(times, 0) - killedMs)
       row.lastMs.push(at(times, 1) - killedMs)
       await setTimeout(6000)
+      setPort("up")
       startSpeaker("node-1", count)
       await announcedBy(leader, 60_000)
     }

@@ -1,4 +1,3 @@
-import { setTimeout } from "node:timers/promises"
 import { UserError } from "../common/user-error.ts"
 import { killActor } from "../admin/connect/debug-client.ts"
 import * as actions from "./actions.ts"
@@ -45,8 +44,6 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
     await killActor(getDebugSocketPath(lab.layout, leader), "/speaker/layer2")
     return `${await actions.waitForNodeToAnswer(lab, web.ipv4, leader)} answers again`
   })
-  // Let the new thread resume its heartbeats. Until then, gossip alone would detect the next failure.
-  await setTimeout(1_000)
   const router = lab.hasRouter ? await routed(lab, step, leader) : undefined
 
   const killed = performance.now()

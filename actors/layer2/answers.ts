@@ -35,6 +35,6 @@ const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses whose take-over, yield or hand-over differs between `before` and `after`. */
 export const diffOverrides = (before: ElectionOverrides, after: ElectionOverrides): readonly Ip[] =>
-  (["taken", "yielded", "handingOver"] as const).flatMap((kind) => [
+  (["taken", "unannounced", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),
   ])

@@ -337,7 +337,7 @@ function reconcile(
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
     // An address that is being handed over is answered for, but its new leader announces it.
-    if (!isAnswered || overrides.handingOver?.has(ip) === true) {
+    if (!isAnswered || overrides.handingOver?.has(ip) === true || overrides.unannounced?.has(ip) === true) {
       if (announced.delete(ip)) ended.add(ip)
     } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {
       announced.add(ip)

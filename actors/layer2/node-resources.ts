@@ -57,6 +57,12 @@ export class SharedLayer2Resources {
     return matches.length === 0 || matches.some(({ name }) => name === interfaceName)
   }
 
+  /** Returns true if the address lies in a subnet of this interface and of no other. */
+  isNeighbor(ip: Ip, interfaceName: string): boolean {
+    const matches = this.#subnets.filter(({ prefix }) => prefixContains(prefix, ip))
+    return matches.length > 0 && matches.every(({ name }) => name === interfaceName)
+  }
+
   /** Counts ARP or NDP packets from `mac`. Returns false if they must not be sent now. */
   trySend(kind: "reply" | "announcement" | "request", mac: string, count = 1): boolean {
     if (kind === "request" && !this.#requests.tryAdd(this.#clock.monotonicMs(), maxRequestsPerSecond)) return false

@@ -225,6 +225,10 @@ class Watch implements SegmentEnvironment {
     return this.#config.resources.isOnLink(ip, this.#current?.link.name ?? "")
   }
 
+  isNeighbor(ip: Ip): boolean {
+    return this.#config.resources.isNeighbor(ip, this.#current?.link.name ?? "")
+  }
+
   announce(ip: Ip, mode: "burst" | "once"): void {
     this.#announcements[mode].push(ip)
     this.#scheduleFlush()

@@ -65,7 +65,7 @@ export class ConflictHandler {
     if (this.#ownership.stateOf(ip) === undefined) return
     const name = this.#nameOf(mac)
     // A switch or a kernel can reply in a member's name. Only a speaker announces.
-    if (name !== undefined && !gratuitous) return
+    if (name !== undefined && !gratuitous) return this.#onReply(ip, name)
     if (name !== undefined) this.#onAnnouncement(ip, name)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
     if (!this.#ownership.isAnnounced(ip) && this.#ownership.stateOf(ip) !== "ceased") return
@@ -99,12 +99,22 @@ export class ConflictHandler {
     }
   }
 
+  /** Stops covering for a node that forwards traffic, if requests are answered in its name. */
+  #onReply(ip: Ip, name: string): void {
+    const peer = this.#detector.peers.get(name)
+    if (this.#ownership.stateOf(ip) !== "covering" || peer === undefined || !this.#detector.forwarding.has(peer)) return
+    peer.isFiltered = true
+    this.#ownership.evaluateAll()
+  }
+
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
-    const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.stateOf(ip) === "taken"
+    const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
     // A peer that still pings, but never acks, cannot receive.
     if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > pauseToleranceMs) {
       peer.isFiltered = true
+      // A layer 2 thread that has just restarted also announces before its first heartbeat. It may fail again.
+      this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
     if (this.#ownership.isAnnounced(ip)) this.#ownership.query(name, ip)

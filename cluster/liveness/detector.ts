@@ -1,5 +1,6 @@
 import type { Heartbeat, HeartbeatSuspect } from "../../protocols/heartbeat/message.ts"
 import { computeSilenceDeadlineMs, type SilenceEvidence, classifySilence, computeRetryIntervalMs } from "./silence.ts"
+import { ForwardingMonitor } from "./forwarding.ts"
 import { HeartbeatOutbox } from "./outbox.ts"
 import { MonitoredPeer, type PeerSuspicion } from "./peer.ts"
 import {
@@ -50,6 +51,7 @@ const portProbeIntervalMs = 10_000
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class FailureDetector {
   readonly peers = new Map<string, MonitoredPeer>()
+  readonly forwarding: ForwardingMonitor
   /** The time until which this node answers no pings, so that the others replace it. */
   mutedUntilMs = 0
   readonly #context: SegmentContext
@@ -76,12 +78,14 @@ export class FailureDetector {
     this.#context = context
     this.#listener = listener
     this.#options = options
+    this.forwarding = new ForwardingMonitor(context)
     this.#outbox = new HeartbeatOutbox(context.host)
   }
 
   get dueMs(): number {
     if (!this.#context.config.liveness) return this.#outbox.dueMs
-    let dueMs = Math.min(this.#outbox.dueMs, this.#ring.length === 0 ? this.#nextHelloMs : this.#nextRoundMs)
+    const roundMs = this.#ring.length === 0 ? this.#nextHelloMs : this.#nextRoundMs
+    let dueMs = Math.min(this.#outbox.dueMs, this.forwarding.dueMs, roundMs)
     if (this.#deferred.size > 0) dueMs = Math.min(dueMs, this.#outbox.spareMs)
     for (const { suspicion } of this.#suspects) dueMs = Math.min(dueMs, suspicion?.dueMs ?? Infinity)
     return dueMs
@@ -167,6 +171,7 @@ export class FailureDetector {
     for (const peer of this.#suspects) {
       if (peer.suspicion !== undefined && nowMs >= peer.suspicion.dueMs) this.#investigate(peer, peer.suspicion, nowMs)
     }
+    for (const peer of this.forwarding.tick()) this.#listener.onPeerChange(peer)
     this.#pingDeferred()
   }
 
@@ -191,12 +196,21 @@ export class FailureDetector {
 
   onPortProbe(name: string, result: "accepts" | "refused"): void {
     const peer = this.peers.get(name)
-    if (peer === undefined) return
+    const { host, members } = this.#context
+    const member = members.get(name)
+    if (peer === undefined || member === undefined) return
+    // A speaker that is silent here, but accepts connections on another segment, may have lost only this one.
+    if (result === "refused" || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
       peer.isPortOpen = true
       peer.nextPortProbeMs = 0
     }
     if (peer.suspicion !== undefined && peer.suspicion.pings > 2) peer.suspicion.port = result
+    if (result === "refused" && peer.isFiltered && peer.failure?.cause !== "process-dead") {
+      peer.isFiltered = false
+      peer.failure = { cause: "process-dead", reasons: ["its gossip port refuses connections"] }
+      this.#listener.onPeerChange(peer)
+    }
   }
 
   #round(nowMs: number): void {
@@ -241,7 +255,7 @@ export class FailureDetector {
   }
 
   #ping(peer: MonitoredPeer): void {
-    const { host, counts, members } = this.#context
+    const { host, counts } = this.#context
     const nowMs = host.nowMs()
     if (peer.failure === undefined && (peer.suspicion?.pings ?? 0) === 0) {
       peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs + this.#timeoutMs(peer) }
@@ -262,8 +276,12 @@ export class FailureDetector {
     const addresses = this.#listener.pingPayload(peer.name)
     // One retry is a broadcast, in case the peer's MAC has changed.
     this.#send("ping", pings === minMissedPings - 1 ? undefined : peer.mac, { to: peer.name, suspects, addresses })
-    const member = isOverdue && pings > 2 && peer.isPortOpen ? members.get(peer.name) : undefined
-    if (member !== undefined && peer.cause === undefined) host.probePort(member)
+    if (isOverdue && pings > 2 && peer.cause === undefined && this.#isRelevant(peer)) this.#probePort(peer)
+  }
+
+  #probePort({ name }: MonitoredPeer): void {
+    const member = this.#context.members.get(name)
+    if (member !== undefined) this.#context.host.probePort(member)
   }
 
   #acknowledge(ping: Heartbeat, sender: MonitoredPeer | undefined): void {
@@ -286,19 +304,19 @@ export class FailureDetector {
   }
 
   #onAck(peer: MonitoredPeer, ack: Heartbeat): void {
-    const { host, members } = this.#context
-    const nowMs = host.nowMs()
+    const nowMs = this.#context.host.nowMs()
     if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
     const { isResponsive: wasResponsive, cause } = peer
     const wasIsolated = this.#wasIsolatedBeforePause || (cause !== undefined && this.responsive.length === 0)
     this.#wasIsolatedBeforePause = false
+    this.forwarding.lastAckMs = nowMs
+    this.forwarding.forget(peer)
     peer.addRoundTrip(nowMs - ack.sentMs)
     peer.mac = ack.mac
     peer.ackedMs = ack.sentMs
     peer.unansweredPings = 0
     peer.suspicion = undefined
     peer.failure = undefined
-    peer.isFiltered = false
     this.#suspects.delete(peer)
     this.#deferred.delete(peer)
     if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
@@ -312,10 +330,9 @@ export class FailureDetector {
     if (wasIsolated || (ack.downCount !== peer.remoteDownCount && ack.downCount !== 0)) this.#listener.onRejoin()
     peer.remoteDownCount = ack.downCount
     this.#listener.onAck(ack)
-    const member = peer.isPortOpen || nowMs < peer.nextPortProbeMs ? undefined : members.get(peer.name)
-    if (member === undefined || !this.#subjects.includes(peer)) return
+    if (peer.isPortOpen || nowMs < peer.nextPortProbeMs || !this.#subjects.includes(peer)) return
     peer.nextPortProbeMs = nowMs + portProbeIntervalMs
-    host.probePort(member)
+    this.#probePort(peer)
   }
 
   /** Pings the suspect, and asks the monitor to repeat its verdict in an ack. */
@@ -327,8 +344,10 @@ export class FailureDetector {
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
     // Later candidates get their confirmation from the peers that they monitor, which spares the suspect's monitors.
-    else if (this.#listener.isNextAfter(peer.name))
+    else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorsPerNode)
+      this.#probePort(peer)
+    }
   }
 
   #confirm(by: string, suspects: readonly HeartbeatSuspect[], nowMs: number): void {
@@ -371,6 +390,7 @@ export class FailureDetector {
       peer.failure = { cause, reasons: [missed, confirmation] }
       peer.downCount = (peer.downCount % 255) + 1
       this.#endSuspicion(peer)
+      if (this.forwarding.hasAnswered(peer) && this.#listener.isNextAfter(peer.name)) this.forwarding.track(peer)
       this.#publishNodes()
       return this.#onChange(peer)
     }
@@ -385,10 +405,9 @@ export class FailureDetector {
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
     // A killed process accepts connections until the kernel has freed its memory, which can outlast the retries.
-    const member = suspicion.port === "accepts" ? this.#context.members.get(peer.name) : undefined
-    if (member === undefined || cause !== undefined || nowMs < peer.nextPortProbeMs) return
+    if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeRetryIntervalMs(evidence.timeoutMs)
-    this.#context.host.probePort(member)
+    this.#probePort(peer)
   }
 
   /** Returns the evidence that the peer has failed and not this node, or undefined if there is none. */

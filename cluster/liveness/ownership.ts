@@ -21,7 +21,11 @@ type Entry =
   | HandOver
 
 interface Active {
-  readonly state: "own" | "taken"
+  /**
+   * `own`: this node is elected. `taken`: it replaces a failed node. `covering`: it answers requests for a failed speaker,
+   * but does not announce, so that the clients stay with that node while it forwards their traffic.
+   */
+  readonly state: "own" | "taken" | "covering"
   announcedMs: number
   /** Another member that also answers for the address. */
   competitor?: { readonly name: string; readonly sinceMs: number }
@@ -47,7 +51,9 @@ const burstMs = 3000
 /** Delay of the second announcement when an address is reclaimed. */
 const repeatMs = 200
 
-const isActive = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
+const isAnnouncing = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
+const isTakenOver = (entry: Entry | undefined): boolean => entry?.state === "taken" || entry?.state === "covering"
+const isActive = (entry: Entry | undefined): entry is Active => entry?.state === "own" || isTakenOver(entry)
 
 /**
  * Decides which addresses this node answers for on one segment, from the election and the failure detector's verdicts.
@@ -61,7 +67,12 @@ export class AddressOwnership {
   readonly #context: SegmentContext
   readonly #detector: FailureDetector
   readonly #entries = new Map<Ip, Entry>()
-  readonly #deviations = { taken: new Set<Ip>(), yielded: new Set<Ip>(), handingOver: new Set<Ip>() }
+  readonly #deviations = {
+    taken: new Set<Ip>(),
+    unannounced: new Set<Ip>(),
+    yielded: new Set<Ip>(),
+    handingOver: new Set<Ip>(),
+  }
   /** When each reclaimed address is announced for the second time. */
   readonly #repeats = new Map<Ip, number>()
   /** Peers whose failure or recovery changes what this node answers for. */
@@ -74,9 +85,13 @@ export class AddressOwnership {
   }
 
   get answering(): ElectionOverrides {
-    const { taken, yielded, handingOver } = this.#deviations
-    const sets = { taken: new Set(taken), yielded: new Set(yielded) }
-    return handingOver.size === 0 ? sets : { ...sets, handingOver: new Set(handingOver) }
+    const { taken, unannounced, yielded, handingOver } = this.#deviations
+    return omitUndefined({
+      taken: new Set(taken),
+      unannounced: unannounced.size === 0 ? undefined : new Set(unannounced),
+      yielded: new Set(yielded),
+      handingOver: handingOver.size === 0 ? undefined : new Set(handingOver),
+    })
   }
 
   stateOf(ip: Ip): Entry["state"] | undefined {
@@ -84,11 +99,15 @@ export class AddressOwnership {
   }
 
   isAnnounced(ip: Ip): boolean {
-    return isActive(this.#entries.get(ip))
+    return isAnnouncing(this.#entries.get(ip))
+  }
+
+  isTakenOver(ip: Ip): boolean {
+    return isTakenOver(this.#entries.get(ip))
   }
 
   *announced(): Generator<Ip, undefined> {
-    for (const [ip, entry] of this.#entries) if (isActive(entry)) yield ip
+    for (const [ip, entry] of this.#entries) if (isAnnouncing(entry)) yield ip
   }
 
   dependsOn(name: string): boolean {
@@ -129,17 +148,20 @@ export class AddressOwnership {
     const watched = this.table.get(ip)
     const entry = this.#entries.get(ip)
     if (watched === undefined) return
-    if (watched.role === "own") return this.#acquire(watched, entry)
+    if (watched.role === "own") return this.#acquire(watched, entry, "own")
     let replaced: (PeerFailure & { from: string }) | undefined
+    let isForwarded = true
     for (const name of watched.ahead) {
       if (this.#context.members.get(name)?.state !== "alive") continue
       const failure = this.#failureOf(name, watched)
       if (failure === undefined) return this.#release(ip, watched.role, entry, name)
       replaced ??= { ...failure, from: name }
+      isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
     }
     // The members can change a moment before the election does.
-    const isKept = watched.role === "standby" && entry?.state === "taken" && this.#context.config.liveness
-    if (replaced !== undefined) this.#acquire(watched, entry, replaced)
+    const isKept = watched.role === "standby" && isTakenOver(entry) && this.#context.config.liveness
+    if (replaced !== undefined)
+      this.#acquire(watched, entry, isForwarded && !isAnnouncing(entry) ? "covering" : "taken", replaced)
     else if (!isKept) this.#release(ip, watched.role, entry, undefined)
   }
 
@@ -149,7 +171,8 @@ export class AddressOwnership {
    */
   onPeerChange({ name }: MonitoredPeer): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
-    for (const ip of this.announced()) if (this.#precedence(ip, name) !== "first") this.query(name, ip)
+    for (const [ip, entry] of this.#entries)
+      if (isActive(entry) && this.#precedence(ip, name) !== "first") this.query(name, ip)
   }
 
   /** Asks a peer, in the next ping, whether it answers for the address. */
@@ -169,8 +192,8 @@ export class AddressOwnership {
   /** Answers a peer's queries. If the peer has released an address, this node announces it last. */
   ackPayload({ from, addresses }: Heartbeat): readonly HeartbeatAddressState[] {
     return addresses.map(({ ip, precedence }) => {
-      if (precedence === "released") this.reannounce(ip)
-      else if (precedence !== "none" && this.#precedence(ip, from) !== "first" && this.isAnnounced(ip))
+      if (precedence === "released") this.#onReleased(ip)
+      else if (precedence !== "none" && this.#precedence(ip, from) !== "first" && isActive(this.#entries.get(ip)))
         this.query(from, ip)
       return { ip, precedence: this.#precedence(ip, from) }
     })
@@ -210,7 +233,7 @@ export class AddressOwnership {
   reannounce(ip: Ip, minAgeMs = burstMs): boolean {
     const { host } = this.#context
     const entry = this.#entries.get(ip)
-    if (!isActive(entry) || host.nowMs() - entry.announcedMs < minAgeMs) return false
+    if (!isAnnouncing(entry) || host.nowMs() - entry.announcedMs < minAgeMs) return false
     entry.announcedMs = host.nowMs()
     host.announce(ip, "burst")
     return true
@@ -263,6 +286,18 @@ export class AddressOwnership {
     }
   }
 
+  /** Announces an address that a peer has released. Its clients have already left any failed node that still forwards. */
+  #onReleased(ip: Ip): void {
+    const { peers, forwarding } = this.#detector
+    const covered = this.table
+      .get(ip)
+      ?.ahead.flatMap((name) => peers.get(name) ?? [])
+      .filter((peer) => forwarding.has(peer))
+    for (const peer of covered ?? []) forwarding.forget(peer)
+    if (covered?.length) this.evaluateAll()
+    this.reannounce(ip)
+  }
+
   /** Returns why a live gossip member cannot answer for the address on this segment, or undefined if it may. */
   #failureOf(name: string, { ip, elsewhere }: RankedAddress): PeerFailure | undefined {
     const { peers } = this.#detector
@@ -278,16 +313,20 @@ export class AddressOwnership {
     return isExpected && peer?.isFiltered === false ? peer.failure : undefined
   }
 
-  #acquire(watched: RankedAddress, entry: Entry | undefined, replaced?: PeerFailure & { from: string }): void {
-    const { ip, role } = watched
-    if (entry === undefined) return this.#succeed(watched, replaced?.from, replaced, 0)
+  #acquire(
+    watched: RankedAddress,
+    entry: Entry | undefined,
+    state: Active["state"],
+    replaced?: PeerFailure & { from: string },
+  ): void {
+    const { ip } = watched
+    if (entry === undefined) return this.#succeed(watched, replaced?.from, replaced, 0, state)
     if (entry.state === "ceased") return
     if (entry.state === "yielded") {
       const { holder } = entry
       if (this.#isReachable(holder) && this.#rank(watched, holder) !== "first") return this.#set(ip, entry)
       return this.#succeed(watched, holder, this.#detector.peers.get(holder)?.failure)
     }
-    const state = role === "own" ? "own" : "taken"
     if (entry.state === state) return
     this.#set(ip, { state, announcedMs: this.#context.host.nowMs() })
     // Gossip alone would announce now, and the earlier announcements may not have reached the clients.
@@ -300,6 +339,7 @@ export class AddressOwnership {
     from: string | undefined,
     failure: PeerFailure | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
+    state: Active["state"] = role === "own" ? "own" : "taken",
   ): void {
     const { host, members, counts } = this.#context
     const isPresent = (name: string) =>
@@ -310,9 +350,11 @@ export class AddressOwnership {
       this.query(holder, ip)
       return this.#detector.probe(holder)
     }
-    this.#set(ip, { state: role === "own" ? "own" : "taken", announcedMs: host.nowMs() })
+    this.#set(ip, { state, announcedMs: host.nowMs() })
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
+    // If only the heartbeats are filtered, the speaker replies.
+    if (state === "covering" && cause !== "process-dead") host.resolve(ip, this.#detector.peers.get(from)?.mac)
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
     host.report({ kind: "taken-over", ip, from, cause, reasons })
   }
@@ -323,7 +365,11 @@ export class AddressOwnership {
     const mac = to === undefined ? undefined : this.#detector.peers.get(to)?.mac
     const isLedElsewhere = to !== undefined && mac === undefined && this.table.get(ip)?.elsewhere?.includes(to) === true
     if (entry.state === "yielded" || entry.state === "ceased" || isLedElsewhere) return this.#set(ip, undefined)
-    const returnsTo = entry.state === "taken" ? to : undefined
+    if (entry.state === "covering" && to !== undefined && this.#detector.peers.get(to)?.isFiltered === true) {
+      this.#set(ip, undefined)
+      return this.#reportYield(ip, to, mac ?? "")
+    }
+    const returnsTo = isTakenOver(entry) ? to : undefined
     const next: HandOver =
       entry.state === "handing-over"
         ? entry
@@ -397,9 +443,10 @@ export class AddressOwnership {
     if (entry === undefined) this.#entries.delete(ip)
     else this.#entries.set(ip, entry)
     if (isActive(entry)) this.#detector.mutedUntilMs = 0
-    const { taken, yielded, handingOver } = this.#deviations
+    const { taken, unannounced, yielded, handingOver } = this.#deviations
     const isSilent = entry?.state === "ceased" || (entry?.state === "yielded" && this.table.get(ip)?.role === "own")
-    this.#include(taken, ip, entry?.state === "taken")
+    this.#include(taken, ip, isTakenOver(entry))
+    this.#include(unannounced, ip, entry?.state === "covering")
     this.#include(yielded, ip, isSilent)
     this.#include(handingOver, ip, entry?.state === "handing-over")
   }

@@ -47,13 +47,15 @@ export class MonitoredPeer {
   queriedMs = -Infinity
   suspicion: PeerSuspicion | undefined
   failure: PeerFailure | undefined
-  /** True if the peer announces addresses although its heartbeats do not arrive. Gossip alone then decides about it. */
+  /** True if the peer answers for addresses although its heartbeats do not arrive. Gossip alone then decides about it. */
   isFiltered = false
   /**
    * True if the peer's gossip port has accepted a connection, so that a refusal or a timeout is evidence of a failure.
    */
   isPortOpen = false
   nextPortProbeMs = 0
+  /** When a port probe last showed that the peer's kernel forwards traffic, even if its speaker has failed. */
+  kernelSeenMs = -Infinity
   /**
    * How often this node has declared the peer down, modulo 256. `remoteDownCount` is how often the peer has declared
    * this node down.

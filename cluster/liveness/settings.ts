@@ -22,6 +22,11 @@ export const peerDiscoveryMs = 600
 export const maxTimerLagMs = 100
 /** Maximum duration of a hand-over, by this node's new role. A better candidate that has just started needs longer. */
 export const handOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
+/**
+ * The longest time for which a standby answers without announcing. Gossip finds a failed speaker sooner. If it has not,
+ * the heartbeats are probably filtered, and an announcement makes the owner show itself.
+ */
+export const maxUnannouncedMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */
 export const gossipConvergenceMs = 1000
 /** DEFEND_INTERVAL of RFC 5227 §1.1. */

@@ -83,6 +83,8 @@ export interface SegmentEnvironment {
   announce(ip: Ip, mode: "burst" | "once"): void
   /** Returns false if the address lies in the subnet of another interface and not in a subnet of this one. */
   isOnLink(ip: Ip): boolean
+  /** Returns true if the address lies in a subnet of this interface and of no other, so that packets to it use this segment. */
+  isNeighbor(ip: Ip): boolean
   /** Signals that `SegmentLiveness.answering` has changed. */
   onAnsweringChange(): void
   onNodesChange(nodes: MonitoredNodes): void
@@ -99,6 +101,8 @@ export interface MonitoredNodes {
 export interface ElectionOverrides {
   /** The addresses that this node answers for because all better candidates are down on this segment. */
   readonly taken: ReadonlySet<Ip>
+  /** The addresses of `taken` that are not announced, because the failed node still forwards traffic. Absent if empty. */
+  readonly unannounced?: ReadonlySet<Ip>
   /** The addresses that this node does not answer for, although it is elected. */
   readonly yielded: ReadonlySet<Ip>
   /**

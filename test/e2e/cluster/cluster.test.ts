@@ -128,6 +128,35 @@ test("`troupe diagnose` raises no alarm for healthy Services, and finds a closed
   diagnoseHealthyServices(t, cluster),
 )
 
+/** Opens 12 connections, kills a process, completes the requests 1.5 s later, and prints how many were answered. */
+const openConnections = `
+const [host, pid] = process.argv.slice(1)
+const { once } = require("node:events")
+const sockets = Array.from({ length: 12 }, () => require("node:net").connect(80, host).setTimeout(10_000, () => process.exit(1)))
+Promise.all(sockets.map((socket) => once(socket, "connect"))).then(async () => {
+  process.kill(Number(pid), "SIGKILL")
+  await require("node:timers/promises").setTimeout(1500)
+  const replies = sockets.map((socket) => (socket.write("GET / HTTP/1.0\\r\\n\\r\\n"), once(socket, "data")))
+  console.log((await Promise.allSettled(replies)).filter(({ status }) => status === "fulfilled").length)
+  process.exit()
+})`
+
+test("open connections survive a crash of the announcing speaker", 2, async (t) => {
+  const leader = await actions.waitForArpReply(cluster, web.ipv4)
+  const inNamespace = (namespace: string, ...command: readonly string[]) =>
+    runProgram("ip", ["netns", "exec", namespace, ...command], { timeoutMs: 30_000 })
+  const namespace = cluster.layout.nodes.find(({ name }) => name === leader)?.namespace ?? ""
+  const findSpeaker = async () =>
+    /pid=(\d+)/.exec((await inNamespace(namespace, "ss", "-Hltnp", "sport = :7946")).out)?.[1]
+  const pid = await pollUntil("the speaker's gossip port", 10_000, findSpeaker)
+  const client = [process.execPath, "-e", openConnections, web.ipv4, pid]
+  const { out, error } = await inNamespace(cluster.layout.client.namespace, ...client)
+  t.is(out.trim(), "12", error)
+  await pollUntil("a new speaker", 60_000, async () => ((await findSpeaker()) ?? pid) !== pid)
+  await actions.waitForNodeToAnswer(cluster, web.ipv4, leader)
+  await pollUntil("a healthy cluster", 60_000, () => succeeds(runTroupe(cluster, "status")))
+})
+
 test("replacing all speakers loses no request", 4, async (t) => {
   const clients = await underLoad([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))
   for (const client of clients) t.log(client.summary())

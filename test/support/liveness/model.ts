@@ -192,7 +192,8 @@ export class ModelNode implements SegmentEnvironment {
   }
 
   answers(ip: Ip): boolean {
-    return this.segment !== undefined && (this.#bursts.has(ip) || this.#answering.handingOver?.has(ip) === true)
+    const { taken, handingOver } = this.#answering
+    return this.segment !== undefined && (this.#bursts.has(ip) || taken.has(ip) || handingOver?.has(ip) === true)
   }
 
   answersClients(ip: Ip): boolean {
@@ -250,7 +251,8 @@ export class ModelNode implements SegmentEnvironment {
     if (this.#hasChanged) {
       this.#hasChanged = false
       this.#answering = segment.answering
-      const announced = this.#own.union(this.#answering.taken).difference(this.#answering.yielded)
+      const { taken, yielded, unannounced = new Set<Ip>() } = this.#answering
+      const announced = this.#own.union(taken).difference(yielded).difference(unannounced)
       for (const ip of this.#bursts.keys()) if (!announced.has(ip)) this.#bursts.delete(ip)
       for (const ip of announced) if (!this.#bursts.has(ip)) this.announce(ip, "burst")
     }
@@ -324,6 +326,10 @@ export class ModelNode implements SegmentEnvironment {
 
   isOnLink(): boolean {
     return true
+  }
+
+  isNeighbor(): boolean {
+    return this.#model.options.hasManagementNetwork !== true
   }
 
   onAnsweringChange(): void {

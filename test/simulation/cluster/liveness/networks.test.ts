@@ -1,5 +1,6 @@
 // Whole speakers on the networks of real servers: managed switches, second cards, VLANs and slow links.
 import test from "ava"
+import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
 import { peakPerSecond } from "../../../support/liveness/model.ts"
 import { type NetworkOptions, switchedNetwork } from "../../../support/liveness/switched-network.ts"
@@ -36,6 +37,38 @@ for (const [family, prefix] of [
       await it.sim.runFor(250)
       t.true(await it.hasMoved())
     })
+
+  test(`${family}: while a crashed speaker's node forwards traffic, the standby answers and the clients stay`, async (t) => {
+    const it = await start()
+    it.sim.network.killProcess(it.leader)
+    await it.sim.runFor(250)
+    t.true(it.others.includes((await it.resolve(address)).join()))
+    await it.sim.runFor(2000)
+    it.start(it.leader)
+    await it.sim.runFor(8000)
+    t.deepEqual(await it.resolve(address), [it.leader])
+    const announcers = it.sent
+      .filter(({ type, atMs }) => type === "announcement" && atMs > 6000)
+      .map(({ host }) => host)
+    t.deepEqual([...new Set(announcers)], [it.leader])
+  })
+
+  test(`${family}: the clients of a crashed speaker move when gossip agrees`, async (t) => {
+    const it = await start()
+    it.sim.network.killProcess(it.leader)
+    await it.sim.runFor(10_000)
+    t.true(await it.hasMoved())
+  })
+
+  test(`${family}: the clients of a crashed speaker move as soon as its node is gone too`, async (t) => {
+    const it = await start({ switch: { answers: "suppression" } })
+    it.sim.network.killProcess(it.leader)
+    await it.sim.runFor(1000)
+    t.is(it.cache.get(address), it.leader)
+    it.sim.network.kill(it.leader)
+    await it.sim.runFor(600)
+    t.true(await it.hasMoved())
+  })
 
   test(`${family}: a port limit of 15 packets a second loses no reply`, async (t) => {
     const it = await start({ addresses: many(13), switch: { maxPacketsPerSecond: 15 } })
@@ -135,11 +168,23 @@ for (const [family, prefix] of [
     t.not(it.cache.get(address), it.leader)
   })
 
+  for (const second of [undefined, "vlan"] as const)
+    test(`${family}: a speaker that answers without heartbeats and then dies is replaced at once (${second ?? "one segment"})`, async (t) => {
+      const it = await start(omitUndefined({ second }))
+      it.blocked.set(it.leader, "heartbeats")
+      await it.sim.runFor(3000)
+      t.deepEqual(await it.resolve(address), [it.leader])
+      it.sim.network.killProcess(it.leader)
+      await it.sim.runFor(250)
+      t.true(it.others.includes((await it.resolve(address)).join()))
+    })
+
   test(`${family}: if the leader's port drops heartbeats, gossip alone decides`, async (t) => {
     const it = await start()
     it.blocked.set(it.leader, "heartbeats")
     await it.sim.runFor(3000)
     t.deepEqual([it.cache.get(address), await it.resolve(address)], [it.leader, [it.leader]])
+    t.false(it.sent.some(({ type, host, atMs }) => type === "announcement" && host !== it.leader && atMs > 6000))
     const { responsive, unresponsive } = (await it.status(it.leader))?.liveness?.report?.heartbeats?.["eth0"] ?? {}
     t.deepEqual([responsive, unresponsive?.toSorted()], [[], it.others])
     it.sim.network.kill(it.leader)
