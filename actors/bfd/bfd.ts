@@ -119,7 +119,7 @@ export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
       case "publish":
         return publish(state, context)
       case "subscriber-exited":
-        return { ...state, subscribers: state.subscribers.filter((one) => !sameRef(one, message.subscriber)) }
+        return { ...state, subscribers: state.subscribers.filter((other) => !isSameRef(other, message.subscriber)) }
       default:
         return message satisfies never
     }
@@ -153,7 +153,7 @@ function setSessions(state: BfdState, desired: readonly DesiredBfdSession[], con
   let refused = 0
   for (const [key, requested] of byKey) {
     const known = sessions.get(key)
-    const session = hopsFor(known, requested, state)
+    const session = resolveHopMode(known, requested, state)
     if (known?.isAlive === true) context.send(known.ref, { kind: "desired", desired: session })
     const entry = known ?? spawn(sessions, key, session, context)
     if (entry === undefined) refused++
@@ -162,21 +162,25 @@ function setSessions(state: BfdState, desired: readonly DesiredBfdSession[], con
   if (refused > 0 && refused !== state.refused) {
     context.log.error("too many BFD sessions", { op: "setSessions", limit: maxBfdSessions, refused })
   }
-  return schedulePublish(withSyncedReceiver({ ...next, sessions, refused }), context)
+  return schedulePublish(updateReceiver({ ...next, sessions, refused }), context)
 }
 
 /**
  * Selects single-hop or multihop for a session. One that is Up keeps its mode, so that an address change does not
  * restart it.
  */
-const hopsFor = (known: Entry | undefined, requested: DesiredBfdSession, { links }: BfdState): DesiredBfdSession =>
+const resolveHopMode = (
+  known: Entry | undefined,
+  requested: DesiredBfdSession,
+  { links }: BfdState,
+): DesiredBfdSession =>
   known?.report.state === "up" ? { ...requested, multihop: known.desired.multihop } : selectHopMode(requested, links)
 
 /** Reselects single-hop or multihop for sessions that are not Up, based on the current interface addresses. */
 function followLinks(state: BfdState, context: Self): BfdState {
   const sessions = new Map(state.sessions)
   for (const [key, entry] of state.sessions) {
-    const desired = hopsFor(entry, entry.desired, state)
+    const desired = resolveHopMode(entry, entry.desired, state)
     if (desired.multihop === entry.desired.multihop) continue
     sessions.set(key, { ...entry, desired })
     if (entry.isAlive && !entry.isClosing) context.send(entry.ref, { kind: "desired", desired })
@@ -190,9 +194,9 @@ function spawn(
   desired: DesiredBfdSession,
   context: Self,
 ): Entry | undefined {
-  const slot = freeSlot(sessions)
+  const slot = findFreeSlot(sessions)
   if (slot === undefined) return undefined
-  const discriminator = freeDiscriminator(sessions, context)
+  const discriminator = pickDiscriminator(sessions, context)
   const ref = context.spawn({
     id: key.replaceAll("/", "_"),
     actor: bfdSessionActor,
@@ -214,7 +218,7 @@ function spawn(
   }
 }
 
-function freeSlot(sessions: ReadonlyMap<string, Entry>): number | undefined {
+function findFreeSlot(sessions: ReadonlyMap<string, Entry>): number | undefined {
   if (sessions.size >= maxBfdSessions) return undefined
   const taken = new Set(Array.from(sessions.values(), ({ slot }) => slot))
   for (let slot = 0; slot < maxBfdSessions; slot++) if (!taken.has(slot)) return slot
@@ -222,7 +226,7 @@ function freeSlot(sessions: ReadonlyMap<string, Entry>): number | undefined {
 }
 
 /** Returns a random, nonzero, unused discriminator (RFC 5880 §6.8.1). */
-function freeDiscriminator(sessions: ReadonlyMap<string, Entry>, { environment }: Self): number {
+function pickDiscriminator(sessions: ReadonlyMap<string, Entry>, { environment }: Self): number {
   const taken = new Set(Array.from(sessions.values(), ({ discriminator }) => discriminator))
   for (;;) {
     const discriminator = environment.random.u32()
@@ -230,7 +234,7 @@ function freeDiscriminator(sessions: ReadonlyMap<string, Entry>, { environment }
   }
 }
 
-function withSyncedReceiver(state: BfdState): BfdState {
+function updateReceiver(state: BfdState): BfdState {
   syncReceiver(state.receiver, state.sessions.values())
   return state
 }
@@ -253,7 +257,7 @@ function onClosed(state: BfdState, key: string, context: Self): BfdState {
   context.stop(entry.ref)
   const sessions = new Map(state.sessions)
   sessions.delete(key)
-  return replyIfShutDown(withSyncedReceiver({ ...state, sessions, isStale: true }), context)
+  return replyIfShutDown(updateReceiver({ ...state, sessions, isStale: true }), context)
 }
 
 /** Sends the desired state to a started or restarted session actor. */
@@ -312,16 +316,16 @@ function replyIfShutDown(state: BfdState, context: Self): BfdState {
 }
 
 function subscribe(state: BfdState, subscriber: ActorRef<BfdReport>, context: Self): BfdState {
-  const others = state.subscribers.filter((one) => !sameRef(one, subscriber))
+  const others = state.subscribers.filter((other) => !isSameRef(other, subscriber))
   context.watch(subscriber, () => ({ kind: "subscriber-exited", subscriber }))
-  context.sendUrgent(subscriber, reportOf(state))
+  context.sendUrgent(subscriber, buildReport(state))
   return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
 }
 
-const sameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === b.path && a.uid === b.uid
+const isSameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === b.path && a.uid === b.uid
 
 function tick(state: BfdState, context: Self): BfdState {
-  const next = withSyncedReceiver(followLinks(state, context))
+  const next = updateReceiver(followLinks(state, context))
   return state.isStale || state.receiver.droppedTotal !== state.droppedReported ? publish(next, context) : next
 }
 
@@ -333,12 +337,12 @@ function schedulePublish(state: BfdState, context: Self): BfdState {
 
 /** Sends a report. All reports use the urgent lane, which keeps them in order. */
 function publish(state: BfdState, context: Self): BfdState {
-  const report = reportOf(state)
+  const report = buildReport(state)
   for (const subscriber of state.subscribers) context.sendUrgent(subscriber, report)
   return { ...state, isStale: false, isPublishScheduled: false, droppedReported: state.receiver.droppedTotal }
 }
 
-function reportOf({ sessions, receiver, refused }: BfdState): BfdReport {
+function buildReport({ sessions, receiver, refused }: BfdState): BfdReport {
   const reports: BfdSessionReport[] = []
   for (const { report, isClosing, desired } of sessions.values()) {
     const socketError = report.state === "down" ? receiver.error(getControlSocketSpec(desired)) : undefined

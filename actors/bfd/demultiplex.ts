@@ -63,16 +63,16 @@ export function checkEcho(directory: DemuxTable<unknown>, envelope: BfdPacketInf
 }
 
 function findByAddress<Owner>({ byPeer }: DemuxTable<Owner>, envelope: BfdPacketInfo): DemuxEntry<Owner> | undefined {
-  const fitting = (byPeer.get(envelope.from) ?? []).filter(
+  const candidates = (byPeer.get(envelope.from) ?? []).filter(
     (target) =>
       target.multihop === envelope.multihop &&
       (target.local === undefined || target.local === envelope.to) &&
       matchesInterface(target, envelope),
   )
   // The most specific session wins.
-  const precision = ({ interface: device, local }: DemuxEntry<Owner>) =>
+  const countBindings = ({ interface: device, local }: DemuxEntry<Owner>) =>
     Number(device !== undefined) + Number(local !== undefined)
-  return fitting.toSorted((a, b) => precision(b) - precision(a))[0]
+  return candidates.toSorted((a, b) => countBindings(b) - countBindings(a))[0]
 }
 
 const matchesInterface = (target: DemuxEntry<unknown>, envelope: BfdPacketInfo): boolean =>

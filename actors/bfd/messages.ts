@@ -58,12 +58,12 @@ export function toBfdSessionKey({
   multihopOffLink,
 }: BfdSessionId): string {
   const zone = device === undefined ? "" : `%${device}`
-  const from = local === undefined ? "" : ` from ${canonical(local)}`
+  const from = local === undefined ? "" : ` from ${normalizeAddress(local)}`
   const within = vrf === undefined ? "" : ` vrf ${vrf}`
-  return `${canonical(peer)}${zone}${from}${within}${multihop && multihopOffLink !== true ? " multihop" : ""}`
+  return `${normalizeAddress(peer)}${zone}${from}${within}${multihop && multihopOffLink !== true ? " multihop" : ""}`
 }
 
-const canonical = (text: string): Ip | string => parseIp(text) ?? text
+const normalizeAddress = (text: string): Ip | string => parseIp(text) ?? text
 
 /** The state of all BFD sessions. State and parameter changes are sent immediately, and counters at most once a second. */
 export interface BfdReport {

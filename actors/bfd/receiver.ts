@@ -69,13 +69,13 @@ export class BfdReceiver {
 
   /** Opens missing sockets and closes those that are no longer needed. A later call retries those that failed to open. */
   listen(needed: readonly ReceiveSocketSpec[]): void {
-    const byKey = new Map(needed.map((which) => [keyOf(which), which]))
+    const byKey = new Map(needed.map((which) => [toSocketKey(which), which]))
     // The socket of the default VRF has to share its port if there are sockets for other VRFs.
     const shared = needed.some(({ vrf }) => vrf !== undefined)
     for (const [key, { socket, device }] of this.#sockets) {
       // A recreated VRF has a new index, and needs a new socket.
       const which = byKey.get(key)
-      if (which !== undefined && shared === this.#shared && device === this.#deviceOf(which)) continue
+      if (which !== undefined && shared === this.#shared && device === this.#getDeviceName(which)) continue
       socket.close()
       this.#sockets.delete(key)
     }
@@ -86,14 +86,14 @@ export class BfdReceiver {
 
   /** Returns the error from opening this socket, or undefined if it is open. */
   error(which: ReceiveSocketSpec): string | undefined {
-    return this.#openErrors.get(keyOf(which))
+    return this.#openErrors.get(toSocketKey(which))
   }
 
   close(): void {
     this.listen([])
   }
 
-  #deviceOf({ vrf }: ReceiveSocketSpec): number | undefined {
+  #getDeviceName({ vrf }: ReceiveSocketSpec): number | undefined {
     return vrf === undefined ? undefined : [...this.interfaces].find(([, name]) => name === vrf)?.[0]
   }
 
@@ -112,7 +112,7 @@ export class BfdReceiver {
       error: ({ message }) => this.#log.warn("couldn't receive BFD packets", { op: "receive", error: message }),
     })
     if (opened.ok) {
-      this.#sockets.set(key, { socket: opened.value, device: this.#deviceOf(which) })
+      this.#sockets.set(key, { socket: opened.value, device: this.#getDeviceName(which) })
       this.#openErrors.delete(key)
       return
     }
@@ -132,7 +132,7 @@ export class BfdReceiver {
       // to the peer instead, and expects the peer's daemon to return them.
       const reason = checkEcho(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
-      return void this.#sockets.get(keyOf(which))?.socket.send(bytes, from, interfaceIndex)
+      return void this.#sockets.get(toSocketKey(which))?.socket.send(bytes, from, interfaceIndex)
     }
     const packet = decode(bytes)
     if (!packet.ok) return this.#drop(packet.error.kind)
@@ -147,5 +147,5 @@ export class BfdReceiver {
   }
 }
 
-const keyOf = ({ family, multihop, vrf, isEcho }: ReceiveSocketSpec): string =>
+const toSocketKey = ({ family, multihop, vrf, isEcho }: ReceiveSocketSpec): string =>
   `${family}${isEcho ? " echo" : ""}${multihop ? " multihop" : ""}${vrf === undefined ? "" : ` vrf ${vrf}`}`

@@ -30,16 +30,17 @@ export function buildBfdSessionReport({
   error,
 }: BfdReportInput): BfdSessionReport {
   const { profile: _, ...id } = desired
-  const common = {
-    ...id,
-    key: toBfdSessionKey(desired),
-    sinceMs,
-    counters,
-    ...(lastDown === undefined ? {} : { lastDown }),
-  }
+  const common = { ...id, key: toBfdSessionKey(desired), sinceMs, counters, lastDown }
   if (session === undefined) {
     const reason = error ?? "not started"
-    return { ...common, state: "down", diagnostic: reason, localDiscriminator: 0, transmitIntervalMs: 0, echo: "off" }
+    return omitUndefined({
+      ...common,
+      state: "down",
+      diagnostic: reason,
+      localDiscriminator: 0,
+      transmitIntervalMs: 0,
+      echo: "off",
+    })
   }
   const timeUs = computeDetectionTimeUs(session)
   return omitUndefined({
@@ -48,9 +49,9 @@ export function buildBfdSessionReport({
     diagnostic: error ?? describeBfdState(session),
     localDiscriminator: session.localDiscriminator,
     transmitIntervalMs: computeTransmitIntervalUs(session) / 1000,
-    remote: session.remote && remoteReport(session.remote),
+    remote: session.remote && buildRemoteReport(session.remote),
     detectionTimeMs: timeUs && timeUs / 1000,
-    echo: echoOf(session),
+    echo: getEchoState(session),
   })
 }
 
@@ -58,7 +59,7 @@ export function buildBfdSessionReport({
 export const buildUnstartedReport = (desired: DesiredBfdSession, sinceMs: number, error: string): BfdSessionReport =>
   buildBfdSessionReport({ desired, sinceMs, counters: zeroBfdCounters, error })
 
-const remoteReport = (remote: RemoteState): BfdRemoteReport => ({
+const buildRemoteReport = (remote: RemoteState): BfdRemoteReport => ({
   discriminator: remote.discriminator,
   state: remote.state,
   diagnostic: describeDiagnostic(remote.diagnostic),
@@ -68,7 +69,7 @@ const remoteReport = (remote: RemoteState): BfdRemoteReport => ({
   echoInterval: remote.requiredMinEchoRxUs / 1000,
 })
 
-function echoOf({ settings, echo }: Session): BfdSessionReport["echo"] {
+function getEchoState({ settings, echo }: Session): BfdSessionReport["echo"] {
   if (settings.echoIntervalUs === undefined) return "off"
   return echo.active ? "active" : "waiting"
 }
@@ -95,11 +96,11 @@ export function hasSameStatus(a: Session | undefined, b: Session | undefined): b
     a.transmitUs === b.transmitUs &&
     a.receiveUs === b.receiveUs &&
     a.echo.active === b.echo.active &&
-    sameRemote(a.remote, b.remote)
+    isSameRemote(a.remote, b.remote)
   )
 }
 
-function sameRemote(a: RemoteState | undefined, b: RemoteState | undefined): boolean {
+function isSameRemote(a: RemoteState | undefined, b: RemoteState | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
   return (Object.keys(a) as (keyof RemoteState)[]).every((key) => a[key] === b[key])
 }

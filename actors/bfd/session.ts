@@ -142,7 +142,7 @@ function configure(state: BfdSessionActorState, desired: DesiredBfdSession, cont
   const planned = { ...next, plan: plan.value }
   if (planned.session === undefined) return startSession(planned, context)
   const changed = advance(planned, { kind: "settings", settings }, context)
-  return advance(withoutIdleLink(changed), { kind: "enable" }, context)
+  return advance(closeUnusedEchoLink(changed), { kind: "enable" }, context)
 }
 
 /** Stops a session whose settings are invalid, and closes its sockets. */
@@ -203,13 +203,13 @@ function onControlPacket(
   { packet, to, interfaceIndex }: ReceivedControlPacket,
   context: Self,
 ): BfdSessionActorState {
-  const linked = linkEchoes(state, to, interfaceIndex, context)
+  const linked = openEchoLink(state, to, interfaceIndex, context)
   const counters = incrementCounters(linked.counters, "controlPacketInput")
   return advance({ ...linked, counters }, { kind: "received", packet }, context)
 }
 
 /** Sets up Echo packets on the interface that receives the peer's packets. Called again if that interface changes. */
-function linkEchoes(
+function openEchoLink(
   state: BfdSessionActorState,
   to: string,
   interfaceIndex: number,
@@ -218,17 +218,17 @@ function linkEchoes(
   const { plan, sender, echoLink, config } = state
   const own = parseIp(to)
   if (plan?.settings.echoIntervalUs === undefined || sender === undefined || own === undefined) return state
-  const place: EchoBinding = {
+  const binding: EchoBinding = {
     peer: plan.peer,
     own,
     interfaceIndex,
     discriminator: config.discriminator,
     sourcePort: sender.port,
   }
-  if (echoLink !== undefined && !echoLink.lost && samePlace(echoLink.place, own, interfaceIndex)) return state
+  if (echoLink !== undefined && !echoLink.lost && isSameBinding(echoLink.place, own, interfaceIndex)) return state
   echoLink?.close()
   const { echoLink: _link, echoError: before, ...rest } = state
-  const opened = EchoLink.open(context.environment, place, (sequence) =>
+  const opened = EchoLink.open(context.environment, binding, (sequence) =>
     context.send(context.self, { kind: "echo-returned", sequence }),
   )
   if (opened.ok) return { ...rest, echoLink: opened.value }
@@ -238,10 +238,10 @@ function linkEchoes(
   return { ...rest, echoError: opened.error }
 }
 
-const samePlace = (place: EchoBinding, own: Ip, interfaceIndex: number): boolean =>
-  place.own === own && place.interfaceIndex === interfaceIndex
+const isSameBinding = (binding: EchoBinding, own: Ip, interfaceIndex: number): boolean =>
+  binding.own === own && binding.interfaceIndex === interfaceIndex
 
-function withoutIdleLink(state: BfdSessionActorState): BfdSessionActorState {
+function closeUnusedEchoLink(state: BfdSessionActorState): BfdSessionActorState {
   if (state.plan?.settings.echoIntervalUs !== undefined || state.echoLink === undefined) return state
   state.echoLink.close()
   const { echoLink: _, ...rest } = state
@@ -259,8 +259,8 @@ function perform(state: BfdSessionActorState, effect: Effect, context: Self): Bf
     case "send":
       return send(state, effect.packet, context)
     case "send-echo": {
-      const left = state.echoLink?.send(effect.sequence) === true
-      return left ? { ...state, counters: incrementCounters(state.counters, "echoPacketOutput") } : state
+      const wasSent = state.echoLink?.send(effect.sequence) === true
+      return wasSent ? { ...state, counters: incrementCounters(state.counters, "echoPacketOutput") } : state
     }
     case "set-timer":
       context.timers.set(effect.timer, effect.afterMs, { kind: "timer", timer: effect.timer })
@@ -309,8 +309,7 @@ function onStateChanged(
 ): BfdSessionActorState {
   const sinceMs = context.environment.clock.wallMs()
   const reason = state.session === undefined ? "" : describeBfdState(state.session)
-  const { interface: device, vrf } = state.desired ?? {}
-  const fields = { peer: state.plan?.peer, ...(device && { interface: device }), ...(vrf && { vrf }) }
+  const fields = omitUndefined({ peer: state.plan?.peer, interface: state.desired?.interface, vrf: state.desired?.vrf })
   if (to === "up") {
     context.log.info("BFD session up", { event: "bfdUp", ...fields })
     return { ...state, sinceMs, counters: incrementCounters(state.counters, "sessionUpEvents") }
@@ -318,11 +317,11 @@ function onStateChanged(
   if (from !== "up") return { ...state, sinceMs }
   context.log.warn("BFD session down", { event: "bfdDown", ...fields, reason })
   // AdminDown does not indicate a path failure (RFC 5882 §4.2).
-  const onPurpose = to === "admin-down" || state.session?.remote?.state === "admin-down"
+  const isAdministrative = to === "admin-down" || state.session?.remote?.state === "admin-down"
   const counters = incrementCounters(
     state.counters,
     "sessionDownEvents",
-    ...(onPurpose ? [] : (["pathLosses"] as const)),
+    ...(isAdministrative ? [] : (["pathLosses"] as const)),
   )
   return { ...state, sinceMs, counters, lastDown: { atMs: sinceMs, diagnostic: reason } }
 }
@@ -330,8 +329,8 @@ function onStateChanged(
 /** Reports a change of state at once. Counters wait for their timer. */
 function reportChanges(before: BfdSessionActorState, after: BfdSessionActorState, context: Self): BfdSessionActorState {
   if (after.desired === undefined || before === after) return after
-  const same = hasSameStatus(before.session, after.session)
-  if (!same || before.desired !== after.desired || before.error !== after.error) {
+  const isSameStatus = hasSameStatus(before.session, after.session)
+  if (!isSameStatus || before.desired !== after.desired || before.error !== after.error) {
     const next = { ...after, counters: incrementCounters(after.counters, "notifications"), isReportScheduled: false }
     context.timers.cancel("report")
     sendReport(next, true, context)

@@ -41,16 +41,16 @@ const bounds = {
 } as const
 type Field = keyof typeof bounds
 
-const valueOf = (profile: BfdProfile, field: Field): number => profile[field] ?? defaults[field]
+const getProfileValue = (profile: BfdProfile, field: Field): number => profile[field] ?? defaults[field]
 
-export const getMinimumTtl = (profile: BfdProfile): number => valueOf(profile, "minimumTtl")
+export const getMinimumTtl = (profile: BfdProfile): number => getProfileValue(profile, "minimumTtl")
 
 /** Validates a session, applies the defaults, and converts its intervals to microseconds. */
 export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBfdSession, string> {
   const { profile, multihop } = desired
   for (const field of Object.keys(bounds) as Field[]) {
     const [low, high] = bounds[field]
-    const value = valueOf(profile, field)
+    const value = getProfileValue(profile, field)
     if (!Number.isInteger(value) || value < low || value > high) {
       return err(`${field} ${value} of the BFD profile must be between ${low} and ${high}`)
     }
@@ -72,12 +72,12 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
       peer,
       local,
       settings: omitUndefined({
-        desiredMinTxUs: valueOf(profile, "transmitInterval") * 1000,
-        requiredMinRxUs: valueOf(profile, "receiveInterval") * 1000,
-        detectMultiplier: valueOf(profile, "detectMultiplier"),
+        desiredMinTxUs: getProfileValue(profile, "transmitInterval") * 1000,
+        requiredMinRxUs: getProfileValue(profile, "receiveInterval") * 1000,
+        detectMultiplier: getProfileValue(profile, "detectMultiplier"),
         passive: profile.passiveMode === true,
-        requiredMinEchoRxUs: multihop ? 0 : valueOf(profile, "echoInterval") * 1000,
-        echoIntervalUs: echo ? valueOf(profile, "echoInterval") * 1000 : undefined,
+        requiredMinEchoRxUs: multihop ? 0 : getProfileValue(profile, "echoInterval") * 1000,
+        echoIntervalUs: echo ? getProfileValue(profile, "echoInterval") * 1000 : undefined,
       }),
       withoutEcho,
     }),

@@ -35,7 +35,7 @@ const maxProbeSenders = 256
 /** Accumulates the frame counts of one interface between two calls of `take`. */
 export class FrameCounter {
   readonly #onFirstCount: (isUrgent: boolean) => void
-  #counts = emptyCounts()
+  #counts = createCounts()
   #isEmpty = true
 
   /**
@@ -81,13 +81,13 @@ export class FrameCounter {
   take(): FrameCounts | undefined {
     if (this.#isEmpty) return undefined
     const counts = this.#counts
-    this.#counts = emptyCounts()
+    this.#counts = createCounts()
     this.#isEmpty = true
     return counts
   }
 }
 
-export const noFrameCounts: FrameCounts = emptyCounts()
+export const noFrameCounts: FrameCounts = createCounts()
 
 /** Maximum number of removed addresses whose totals are kept. */
 const maxDeparted = 4096
@@ -96,7 +96,7 @@ const counters: readonly FrameCounterName[] = ["requestsReceived", "responsesSen
 
 /** The frame counts of all interfaces since the layer 2 thread started. */
 export class FrameTotals {
-  readonly #counts = { ...emptyCounts(), requesters: new Map<Ip, readonly Requester[]>() }
+  readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly Requester[]>() }
   readonly #changed = new Set<Ip>()
   /** The addresses that have totals but are no longer in the address table, oldest first. */
   readonly #departed = new Set<Ip>()
@@ -144,13 +144,13 @@ export class FrameTotals {
     const totals = this.#counts
     const changed = scope === "changes" ? takeSetValues(this.#changed) : []
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
-    const listed = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
+    const toRecord = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
       Object.fromEntries(isPartial ? changed.map((ip) => [ip, counts.get(ip) ?? 0] as const) : counts)
     return omitUndefined({
       isPartial: isPartial || undefined,
-      requestsReceived: listed(totals.requestsReceived),
-      responsesSent: listed(totals.responsesSent),
-      gratuitousSent: listed(totals.gratuitousSent),
+      requestsReceived: toRecord(totals.requestsReceived),
+      responsesSent: toRecord(totals.responsesSent),
+      gratuitousSent: toRecord(totals.gratuitousSent),
       dropped: totals.dropped.size > 0 ? Object.fromEntries(totals.dropped) : undefined,
     })
   }
@@ -175,12 +175,12 @@ export function mergeFrameReports(
   return report
 }
 
-function emptyCounts() {
-  const perAddress = () => new Map<Ip, number>()
+function createCounts() {
+  const createCounter = () => new Map<Ip, number>()
   return {
-    requestsReceived: perAddress(),
-    responsesSent: perAddress(),
-    gratuitousSent: perAddress(),
+    requestsReceived: createCounter(),
+    responsesSent: createCounter(),
+    gratuitousSent: createCounter(),
     dropped: new Map<string, number>(),
     inquiries: new Map<string, ProbeCounts>(),
     requesters: new Map<Ip, Requester[]>(),

@@ -149,7 +149,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
   receive(state, message, context) {
     switch (message.kind) {
       case "desired":
-        return desired(state, message, context)
+        return applyDesired(state, message, context)
       case "watch-started":
         updateWatch(state, undefined, context)
         return { ...state, isWatchStarted: state.watch !== undefined }
@@ -182,11 +182,11 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
  * Applies a new desired state. A table change goes to the failure detection actor first, so that an address that
  * another node holds is never announced.
  */
-function desired(before: InterfaceState, message: InterfaceDesiredState, context: Self): InterfaceState {
+function applyDesired(before: InterfaceState, message: InterfaceDesiredState, context: Self): InterfaceState {
   const { config, watched, answers } = before
   const { link, taken } = message
   const livenessConfig = message.watch === "frozen" ? undefined : message.watch
-  const readsAll = before.desired === undefined || selectionOf(before.desired) !== selectionOf(message)
+  const readsAll = before.desired === undefined || toSelectionKey(before.desired) !== toSelectionKey(message)
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
@@ -227,7 +227,7 @@ function desired(before: InterfaceState, message: InterfaceDesiredState, context
 }
 
 /** Returns the settings by which `toRankedAddress` selects addresses, as a comparable value. */
-const selectionOf = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
+const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
 /** Puts the changed answers in `state.waiting` into effect. */
@@ -269,7 +269,7 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
       ndp,
       desired: { self, mac, members, addresses, liveness, conflictPolicy },
       removed: changed?.filter((ip) => !watched.has(ip)),
-      adopt: inheritedOverrides(state, addresses),
+      adopt: getInheritedOverrides(state, addresses),
     }),
   )
 }
@@ -278,7 +278,7 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
  * Returns the take-overs, yields and hand-overs that a new failure detection actor inherits. They include announced
  * addresses that this node no longer leads.
  */
-function inheritedOverrides(
+function getInheritedOverrides(
   { overrides, announced }: InterfaceState,
   addresses: readonly RankedAddress[],
 ): ElectionOverrides {
@@ -310,7 +310,7 @@ function reannounce(state: InterfaceState, ips: readonly Ip[], mode: "burst" | "
 }
 
 const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
-  responders[protocolOf(ip)]?.announce(ip) !== false
+  responders[getProtocol(ip)]?.announce(ip) !== false
 
 /**
  * Updates the sockets, multicast groups and announcements for the `changed` addresses, and for those whose override
@@ -324,16 +324,16 @@ function reconcile(
 ): InterfaceState {
   const { desired, answers, announced } = state
   if (desired === undefined) return state
-  const arp = responderFor("arp", state, desired, context)
-  const ndp = responderFor("ndp", state, desired, context)
-  const responders = { ...(arp === undefined ? {} : { arp }), ...(ndp === undefined ? {} : { ndp }) }
+  const arp = ensureResponder("arp", state, desired, context)
+  const ndp = ensureResponder("ndp", state, desired, context)
+  const responders: InterfaceState["responders"] = omitUndefined({ arp, ndp })
   const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, overrides) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
   const all = hasSameSockets ? [] : [...answers.keys(), ...diffOverrides(noOverrides, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
   for (const ip of new Set([...changed, ...diffOverrides(state.overrides, overrides), ...all])) {
-    const protocol = protocolOf(ip)
+    const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
     // An address that is being handed over is answered for, but its new leader announces it.
@@ -357,28 +357,28 @@ function reportHandOverEnd(state: InterfaceState, context: Self): InterfaceState
   return { ...rest, waiting, overrides }
 }
 
-const protocolOf = (ip: Ip): NeighborProtocol => (getIpFamily(ip) === "ipv4" ? "arp" : "ndp")
+const getProtocol = (ip: Ip): NeighborProtocol => (getIpFamily(ip) === "ipv4" ? "arp" : "ndp")
 
 /**
  * Returns the current responder if it matches the link, or a new one. Returns undefined if the protocol is off or its
  * socket cannot be opened.
  */
-function responderFor(
+function ensureResponder(
   protocol: NeighborProtocol,
   state: InterfaceState,
   desired: InterfaceDesiredState,
   context: Self,
 ): Responder | undefined {
   const { link } = desired
-  const present = state.responders[protocol]
-  const fits = present?.open === true && present.index === link.index && areBytesEqual(present.mac, link.mac)
-  if (!desired[protocol] || !fits) present?.stop()
+  const current = state.responders[protocol]
+  const isReusable = current?.open === true && current.index === link.index && areBytesEqual(current.mac, link.mac)
+  if (!desired[protocol] || !isReusable) current?.stop()
   if (!desired[protocol]) return undefined
   const { environment, log } = context
   const { receive } = state.config.settings
-  const failed = (error: Error) => context.send(context.self, { kind: "failed", error })
-  const responder = fits
-    ? present
+  const onFailure = (error: Error) => context.send(context.self, { kind: "failed", error })
+  const responder = isReusable
+    ? current
     : new Responder(protocol, link, {
         environment,
         log,
@@ -386,9 +386,9 @@ function responderFor(
         activity: state.activity,
         resources: state.config.resources,
         receive,
-        failed,
+        failed: onFailure,
       })
-  if (!fits) responder.start()
+  if (!isReusable) responder.start()
   return responder.open ? responder : undefined
 }
 

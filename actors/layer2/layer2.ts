@@ -95,14 +95,14 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
     return {
       useOf: memoize((link) => decideInterfaceUse(link, exclude).decision),
       resources: new SharedLayer2Resources(context.environment.clock, config.maxPacketsPerSecond),
-      settingsOf: settingsOf(config),
+      settingsOf: compileInterfaceSettings(config),
       stopWatching: watchLinks(context),
       table,
       takenBefore: undefined,
       watching: new Set(),
       ownMacs: new Set(),
       livenessConfig: undefined,
-      leaving: false,
+      isLeaving: false,
       masters: new Map(),
       present: [],
       down: [],
@@ -125,11 +125,11 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       case "table":
         return updateTable(state, message, context)
       case "leaving":
-        return notifyInterfaces({ ...state, leaving: true }, [], context)
+        return notifyInterfaces({ ...state, isLeaving: true }, [], context)
       case "subscribe":
         return addSubscriber(state, message.subscriber, context)
       case "links-changed":
-        return changed(state, context)
+        return onLinksChanged(state, context)
       case "keys":
         state.resources.keys = deriveKeys(message.keys)
         return state
@@ -201,7 +201,7 @@ function compileOrThrow(field: InterfacePattern, pattern: string | undefined): N
   return result.value
 }
 
-function settingsOf(config: Layer2Config): (name: string) => InterfaceAnnouncementSettings {
+function compileInterfaceSettings(config: Layer2Config): (name: string) => InterfaceAnnouncementSettings {
   const promiscuous = compileOrThrow("promiscuousInterfaces", config.promiscuousInterfaces)
   const allMulticast = compileOrThrow("allMulticastInterfaces", config.allMulticastInterfaces)
   const repeat = config.repeatSeconds === undefined ? {} : { repeatMs: config.repeatSeconds * 1000 }
@@ -265,12 +265,12 @@ function updateInterface(state: Layer2State, name: string, changed: readonly Ip[
     arp,
     ndp,
     changed,
-    watch: state.leaving ? "frozen" : state.livenessConfig,
+    watch: state.isLeaving ? "frozen" : state.livenessConfig,
     taken,
   })
 }
 
-function changed(state: Layer2State, context: Self): Layer2State {
+function onLinksChanged(state: Layer2State, context: Self): Layer2State {
   const sinceMs = context.environment.clock.monotonicMs() - state.scannedMs
   if (sinceMs >= scanPauseMs) return scan(state, "changes-only", context)
   context.timers.set("links", scanPauseMs - sinceMs, { kind: "links-changed" })
@@ -303,8 +303,10 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
     answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp })
   }
-  const present = classified.filter(({ use }) => use.present).map(({ link }) => link.name)
-  const down = classified.filter(({ link, use }) => use.present && !link.up && !link.hasMaster).map(({ link }) => link)
+  const present = classified.filter(({ use }) => use.isPresent).map(({ link }) => link.name)
+  const down = classified
+    .filter(({ link, use }) => use.isPresent && !link.up && !link.hasMaster)
+    .map(({ link }) => link)
   const interfaceNames = [...state.answering.keys()]
     .filter((name) => !names.has(name))
     .reduce(finishInterfaceHandOver, state.handingOver)
@@ -333,7 +335,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
 }
 
 function spawn(
-  { settingsOf, table, ownMacs, resources }: Layer2State,
+  { settingsOf: compileInterfaceSettings, table, ownMacs, resources }: Layer2State,
   name: string,
   context: Self,
 ): ActorRef<InterfaceMessage> {
@@ -342,7 +344,7 @@ function spawn(
     actor: interfaceActor,
     config: {
       parent: context.self,
-      settings: settingsOf(name),
+      settings: compileInterfaceSettings(name),
       table: table.entries,
       resources,
       isOwnMac: (mac: string) => ownMacs.has(mac),

@@ -1,4 +1,5 @@
 import type { RankedAddress } from "../../cluster/liveness/state.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import { includesInterface } from "./answers.ts"
@@ -20,11 +21,11 @@ export function toRankedAddress(
   // Without gossip, this node cannot tell a conflict from another speaker.
   if (role === "own" && livenessConfig.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
-  return {
+  return omitUndefined({
     ip,
     role,
     ahead,
-    ...(elsewhere.length > 0 && { elsewhere }),
-    ...(aheadWithStaleGossip && { aheadWithStaleGossip }),
-  }
+    elsewhere: elsewhere.length > 0 ? elsewhere : undefined,
+    aheadWithStaleGossip,
+  })
 }

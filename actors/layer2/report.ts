@@ -29,11 +29,11 @@ export const summarizeLinks = (
     interfaces: state.present,
     masters: state.masters.size > 0 ? state.masters : undefined,
     macs: state.macs,
-    down: state.down.length > 0 ? downLinksOf(state) : undefined,
+    down: state.down.length > 0 ? describeDownLinks(state) : undefined,
     subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
   })
 
-function downLinksOf({ down, answering }: Layer2State): NonNullable<Layer2Report["down"]> {
+function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2Report["down"]> {
   const up = new Set(collectSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix))
   return {
     interfaces: down.map(({ name }) => name),
@@ -62,10 +62,10 @@ export function mergeMonitoredNodes(interfaces: Layer2State["monitoredNodes"]): 
 /** Builds the report for subscribers, with all totals or only the changed ones. */
 export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"): Layer2Report {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
-  const all = (which: keyof ElectionOverrides) =>
-    [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[which] ?? []))].sort()
-  const handingOver = all("handingOver")
-  const silentLeaders = unreachableAddresses(watchReports)
+  const collect = (kind: keyof ElectionOverrides) =>
+    [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind] ?? []))].sort()
+  const handingOver = collect("handingOver")
+  const silentLeaders = findUnreachableAddresses(watchReports)
   return {
     kind: "layer2-report",
     ...summarizeLinks(state),
@@ -75,9 +75,9 @@ export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"):
       : {
           liveness: omitUndefined({
             counts: livenessTotals,
-            heartbeats: heartbeatsOf(watchReports),
-            taken: all("taken"),
-            yielded: all("yielded"),
+            heartbeats: collectHeartbeats(watchReports),
+            taken: collect("taken"),
+            yielded: collect("yielded"),
             handingOver: handingOver.length === 0 ? undefined : handingOver,
             silentLeaders: Object.keys(silentLeaders).length === 0 ? undefined : silentLeaders,
           }),
@@ -85,7 +85,7 @@ export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"):
   }
 }
 
-const heartbeatsOf = (watchReports: Layer2State["watchReports"]) =>
+const collectHeartbeats = (watchReports: Layer2State["watchReports"]) =>
   Object.fromEntries(
     watchReports
       .entries()
@@ -94,7 +94,7 @@ const heartbeatsOf = (watchReports: Layer2State["watchReports"]) =>
   )
 
 /** Returns the unreachable addresses, except those whose leader replies on another interface. */
-function unreachableAddresses(watchReports: Layer2State["watchReports"]): Readonly<Record<string, string>> {
+function findUnreachableAddresses(watchReports: Layer2State["watchReports"]): Readonly<Record<string, string>> {
   const missing = [...watchReports].flatMap(([name, { reachability }]) => {
     const others = [...watchReports].flatMap(([other, report]) =>
       other === name ? [] : [report.reachability.responsive],

@@ -205,7 +205,7 @@ export class Responder {
   }
 
   /** Records a probe, so that `troupe diagnose` can tell lost requests from lost replies. */
-  #recordProbe(ip: Ip, frame: Uint8Array, mac: string, answered: boolean): void {
+  #recordProbe(ip: Ip, frame: Uint8Array, mac: string, wasAnswered: boolean): void {
     const { frameCounter, environment } = this.#setup
     const broadcast = isGroupMac(frame.subarray(0, 6))
     frameCounter.addProbe({
@@ -214,7 +214,7 @@ export class Responder {
       interface: this.#name,
       byBroadcast: Number(broadcast),
       unicastToThisNode: Number(!broadcast),
-      answered: Number(answered),
+      answered: Number(wasAnswered),
       atMs: environment.clock.monotonicMs(),
     })
   }

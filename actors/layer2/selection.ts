@@ -7,7 +7,7 @@ import type { Verdict } from "../../decisions/verdict.ts"
 /** The protocols that this node answers on one interface. */
 export interface InterfaceProtocols {
   /** False if the configuration excludes the interface. This node then treats it as if it did not exist. */
-  readonly present: boolean
+  readonly isPresent: boolean
   readonly arp: boolean
   readonly ndp: boolean
 }
@@ -22,7 +22,7 @@ export type InterfaceSkipReason =
   | { readonly rule: "no-broadcast" }
   | { readonly rule: "no-link-local" }
 
-const silent = { present: true, arp: false, ndp: false }
+const silent = { isPresent: true, arp: false, ndp: false }
 
 /**
  * Decides whether an interface answers ARP and NDP, by MetalLB's rules and in their order. An interface needs no IPv4
@@ -33,7 +33,7 @@ export function decideInterfaceUse(
   exclude: NamePattern | undefined,
 ): Verdict<InterfaceProtocols, InterfaceSkipReason> {
   if (exclude?.test(link.name) === true) {
-    return { decision: { ...silent, present: false }, reasons: [{ rule: "excluded", pattern: exclude.source }] }
+    return { decision: { ...silent, isPresent: false }, reasons: [{ rule: "excluded", pattern: exclude.source }] }
   }
   if (!link.up) return { decision: silent, reasons: [{ rule: "down" }] }
   if (link.hasMaster) return { decision: silent, reasons: [{ rule: "has-master" }] }
@@ -43,7 +43,7 @@ export function decideInterfaceUse(
   const reasons: InterfaceSkipReason[] = []
   if (!arp) reasons.push({ rule: "no-broadcast" })
   if (!ndp) reasons.push({ rule: "no-link-local" })
-  return { decision: { present: true, arp, ndp }, reasons }
+  return { decision: { isPresent: true, arp, ndp }, reasons }
 }
 
 /** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6) that has passed duplicate address detection. */

@@ -44,7 +44,7 @@ export interface Layer2State {
    */
   readonly ownMacs: Set<string>
   readonly livenessConfig: LivenessConfig | undefined
-  readonly leaving: boolean
+  readonly isLeaving: boolean
   /** Interfaces that are administratively down or have no carrier. */
   readonly down: readonly NetworkInterface[]
   readonly present: readonly string[]

@@ -13,11 +13,11 @@ export function collectSubnets(links: Iterable<Pick<NetworkInterface, "name" | "
 
 /** Returns the subnets of one interface. */
 export const getLinkSubnets = memoize(({ name, addresses }: Pick<NetworkInterface, "name" | "addresses">) => {
-  const prefixes = new Set(addresses.flatMap((address) => subnetOf(address)?.text ?? []))
+  const prefixes = new Set(addresses.flatMap((address) => toSubnet(address)?.text ?? []))
   return [...prefixes].sort().map((prefix) => ({ interface: hashInterfaceName(name), prefix }))
 })
 
-function subnetOf({ address, prefixLength }: NetworkInterface["addresses"][number]): Prefix | undefined {
+function toSubnet({ address, prefixLength }: NetworkInterface["addresses"][number]): Prefix | undefined {
   const ip = parseIp(address)
   if (ip === undefined || prefixLength >= getAddressBits(getIpFamily(ip))) return undefined
   const prefix = toEnclosingPrefix(ip, prefixLength)

@@ -64,7 +64,7 @@ export class LivenessSockets {
   /** Sends an ARP request or a Neighbor Solicitation to `mac`, or to all. Returns false if it could not be sent. */
   resolve(target: Ip, mac: string | undefined): boolean {
     const request = { mac: this.link.mac, target, to: mac === undefined ? undefined : parseMac(mac) }
-    const senderIp = this.#sourceFor(target)
+    const senderIp = this.#selectSource(target)
     if (getIpFamily(target) === "ipv4")
       return this.#sockets.get("arp-claim")?.send(buildArpRequestFrame({ ...request, senderIp })).ok === true
     const socket = this.#sockets.get("neighbour-advertisement")
@@ -80,7 +80,7 @@ export class LivenessSockets {
    * Selects the source address of a request. For IPv4, it prefers one in the target's subnet. For IPv6, it is the
    * link-local address.
    */
-  #sourceFor(target: Ip): Ip | undefined {
+  #selectSource(target: Ip): Ip | undefined {
     const candidates = this.link.addresses.flatMap(({ address, prefixLength, tentative }) => {
       const ip = parseIp(address)
       return ip === undefined || tentative || getIpFamily(ip) !== getIpFamily(target) ? [] : [{ ip, prefixLength }]

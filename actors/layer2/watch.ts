@@ -121,11 +121,11 @@ class Watch implements SegmentEnvironment {
   }
 
   update(next: LivenessDesiredState): void {
-    const socketKey = (each?: LivenessDesiredState) =>
-      [each?.link.index, each?.desired.mac, each?.arp, each?.ndp].join()
+    const toSocketKey = (state?: LivenessDesiredState) =>
+      [state?.link.index, state?.desired.mac, state?.arp, state?.ndp].join()
     const before = this.#current
     this.#current = next
-    if (this.#sockets?.isOpen === true && socketKey(before) === socketKey(next)) this.#sockets.link = next.link
+    if (this.#sockets?.isOpen === true && toSocketKey(before) === toSocketKey(next)) this.#sockets.link = next.link
     else this.#openSockets(next)
     this.#segment.update(next.desired, next.removed, next.adopt)
     this.#publishAnswering()
@@ -262,8 +262,8 @@ class Watch implements SegmentEnvironment {
     const { environment, log } = this.#context
     this.#sockets?.close()
     this.#sockets = new LivenessSockets(on, environment.packets, log, {
-      onClaim: (claim) => this.#supervised(() => this.#onClaim(claim)),
-      onHeartbeat: (frame) => this.#supervised(() => this.#onHeartbeat(frame)),
+      onClaim: (claim) => this.#runSupervised(() => this.#onClaim(claim)),
+      onHeartbeat: (frame) => this.#runSupervised(() => this.#onHeartbeat(frame)),
       onBatchEnd: () => this.#schedule(),
       onDrop: (reason) => this.countDrop(reason),
     })
@@ -290,7 +290,7 @@ class Watch implements SegmentEnvironment {
     // The extra microsecond keeps a rounded timer from firing before anything is due.
     const cancel = this.#context.environment.timers.after(Math.max(0, dueMs - this.nowMs()) + 0.001, () => {
       this.#timer = undefined
-      this.#supervised(() => {
+      this.#runSupervised(() => {
         this.#segment.tick()
         this.#schedule()
       })
@@ -300,7 +300,7 @@ class Watch implements SegmentEnvironment {
   }
 
   /** Turns an exception outside of a message into a crash of this actor. */
-  #supervised(work: () => void): void {
+  #runSupervised(work: () => void): void {
     try {
       work()
     } catch (error) {

@@ -62,19 +62,19 @@ export class ConflictHandler {
       lookup.mac = mac
       this.#names = undefined
     }
-    if (this.#ownership.stateOf(ip) === undefined) return
-    const name = this.#nameOf(mac)
+    if (this.#ownership.getState(ip) === undefined) return
+    const name = this.#findMemberName(mac)
     // A switch or a kernel can reply in a member's name. Only a speaker announces.
     if (name !== undefined && !gratuitous) return this.#onReply(ip, name)
     if (name !== undefined) this.#onAnnouncement(ip, name)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
-    if (!this.#ownership.isAnnounced(ip) && this.#ownership.stateOf(ip) !== "ceased") return
-    const dispute = this.#disputes.get(ip) ?? newDispute()
+    if (!this.#ownership.isAnnounced(ip) && this.#ownership.getState(ip) !== "ceased") return
+    const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
     // A member that cannot receive will not yield. The short delay merges the two frames of an ARP announcement.
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
-    const isUrgent = isUnresponsive && (this.#ownership.stateOf(ip) === "taken" || !this.#isAhead(name, ip))
+    const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
     dispute.claim = claim
     dispute.dueMs = Math.max(nowMs + delayMs, name === undefined ? 0 : dispute.defendedMs + minDefenceIntervalMs)
@@ -102,7 +102,8 @@ export class ConflictHandler {
   /** Stops covering for a node that forwards traffic, if requests are answered in its name. */
   #onReply(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
-    if (this.#ownership.stateOf(ip) !== "covering" || peer === undefined || !this.#detector.forwarding.has(peer)) return
+    if (this.#ownership.getState(ip) !== "covering" || peer === undefined || !this.#detector.forwarding.has(peer))
+      return
     peer.isFiltered = true
     this.#ownership.evaluateAll()
   }
@@ -123,7 +124,7 @@ export class ConflictHandler {
 
   #resolve(dispute: Dispute, claim: AddressClaim, nowMs: number): void {
     const { ip, mac, gratuitous } = claim
-    const name = this.#nameOf(mac)
+    const name = this.#findMemberName(mac)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
     if (name === undefined && this.#lookUpMembers(nowMs)) {
       dispute.dueMs = nowMs + graceMs
@@ -134,7 +135,7 @@ export class ConflictHandler {
       else if (gratuitous && this.#context.config.liveness) this.#onContest(dispute, claim, name, nowMs)
     }
     dispute.claim = undefined
-    dispute.dueMs = nowMs + (this.#ownership.stateOf(ip) === "ceased" ? ceaseMs : defendIntervalMs)
+    dispute.dueMs = nowMs + (this.#ownership.getState(ip) === "ceased" ? ceaseMs : defendIntervalMs)
   }
 
   /** Announces an address again that this node keeps and another member has announced. */
@@ -191,7 +192,7 @@ export class ConflictHandler {
     return this.#ownership.table.get(ip)?.ahead.includes(name) === true
   }
 
-  #nameOf(mac: string): string | undefined {
+  #findMemberName(mac: string): string | undefined {
     const { members } = this.#context
     this.#names ??= new Map([
       ...this.#lookups.values().map((lookup) => [lookup.mac ?? "", lookup.name] as const),
@@ -201,7 +202,7 @@ export class ConflictHandler {
   }
 }
 
-const newDispute = (): Dispute => ({
+const createDispute = (): Dispute => ({
   claim: undefined,
   dueMs: 0,
   defendedMs: -Infinity,

@@ -23,9 +23,9 @@ export interface FailureDetectorListener {
   /** Returns true if this node would replace the peer for some address. */
   isNextAfter(name: string): boolean
   /** Returns the peers for which address queries are waiting. */
-  queriedPeers(): Iterable<string>
-  pingPayload(name: string): Heartbeat["addresses"]
-  ackPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
+  listQueriedPeers(): Iterable<string>
+  buildPingPayload(name: string): Heartbeat["addresses"]
+  buildAckPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
   /** Called for each ack that answers a recent ping. */
   onAck(ack: Heartbeat): void
   /** Called when a peer has appeared, failed or recovered. */
@@ -140,7 +140,7 @@ export class FailureDetector {
    * With `deferred`, the ping waits for a spare frame.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
-    const peer = this.#ring.length > 0 ? this.#peer(name) : this.peers.get(name)
+    const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
     const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minAckTimeoutMs : heartbeatIntervalMs
     if (this.#context.host.nowMs() - peer.pingedMs < pauseMs) return
@@ -166,8 +166,8 @@ export class FailureDetector {
       host.report({ kind: "paused", lateMs })
       this.#resetSuspicions()
     }
-    if (nowMs >= this.#nextRoundMs) this.#round(nowMs)
-    if (nowMs >= this.#nextHelloMs) this.#hello(nowMs)
+    if (nowMs >= this.#nextRoundMs) this.#pingRound(nowMs)
+    if (nowMs >= this.#nextHelloMs) this.#sendHello(nowMs)
     for (const peer of this.#suspects) {
       if (peer.suspicion !== undefined && nowMs >= peer.suspicion.dueMs) this.#investigate(peer, peer.suspicion, nowMs)
     }
@@ -179,7 +179,7 @@ export class FailureDetector {
   receive(message: Heartbeat): void {
     const { self } = this.#context.config
     if (message.from === self || (message.to !== "" && message.to !== self)) return
-    const peer = this.#peer(message.from)
+    const peer = this.#getPeer(message.from)
     if (message.kind === "ping") this.#acknowledge(message, peer)
     if (peer === undefined) return
     peer.lastSeenMs = this.#context.host.nowMs()
@@ -213,18 +213,18 @@ export class FailureDetector {
     }
   }
 
-  #round(nowMs: number): void {
+  #pingRound(nowMs: number): void {
     this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
     // A monitor that has just started learns from this ping that it has to monitor this node.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
-    const queried = [...this.#listener.queriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
+    const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorsPerNode))
       if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
   /** Broadcasts a hello. Hellos back off until all nodes of a segment together send at most ten a second. */
-  #hello(nowMs: number): void {
+  #sendHello(nowMs: number): void {
     this.#send("hello", undefined, {})
     const hasFailures = this.#ring.length < this.peers.size
     const maxMs = this.peers.size === 0 ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
@@ -258,12 +258,12 @@ export class FailureDetector {
     const { host, counts } = this.#context
     const nowMs = host.nowMs()
     if (peer.failure === undefined && (peer.suspicion?.pings ?? 0) === 0) {
-      peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs + this.#timeoutMs(peer) }
+      peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs + this.#getTimeoutMs(peer) }
       this.#suspects.add(peer)
     }
     this.#deferred.delete(peer)
     const pings = peer.suspicion === undefined ? 0 : ++peer.suspicion.pings
-    const isOverdue = peer.suspicion !== undefined && nowMs - peer.suspicion.sinceMs >= this.#timeoutMs(peer)
+    const isOverdue = peer.suspicion !== undefined && nowMs - peer.suspicion.sinceMs >= this.#getTimeoutMs(peer)
     peer.pingedMs = nowMs
     peer.unansweredPings++
     counts.probesSent++
@@ -273,7 +273,7 @@ export class FailureDetector {
       const isSuspected = (other.suspicion?.pings ?? 0) > (this.#subjects.includes(other) ? 2 : 1)
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
     }
-    const addresses = this.#listener.pingPayload(peer.name)
+    const addresses = this.#listener.buildPingPayload(peer.name)
     // One retry is a broadcast, in case the peer's MAC has changed.
     this.#send("ping", pings === minMissedPings - 1 ? undefined : peer.mac, { to: peer.name, suspects, addresses })
     if (isOverdue && pings > 2 && peer.cause === undefined && this.#isRelevant(peer)) this.#probePort(peer)
@@ -289,7 +289,7 @@ export class FailureDetector {
     if (nowMs < this.mutedUntilMs) return
     const suspects: HeartbeatSuspect[] = []
     for (const { name } of ping.suspects) {
-      const peer = this.#peer(name)
+      const peer = this.#getPeer(name)
       if (peer === undefined) continue
       // The first request may be about a ping that is still under way.
       const isRepeated = nowMs - peer.queriedMs < 2 * heartbeatIntervalMs
@@ -300,7 +300,7 @@ export class FailureDetector {
     }
     const { from: to, session, sentMs } = ping
     const downCount = sender?.downCount ?? 0
-    this.#send("ack", ping.mac, { to, session, sentMs, downCount, suspects, ...this.#listener.ackPayload(ping) })
+    this.#send("ack", ping.mac, { to, session, sentMs, downCount, suspects, ...this.#listener.buildAckPayload(ping) })
   }
 
   #onAck(peer: MonitoredPeer, ack: Heartbeat): void {
@@ -370,7 +370,7 @@ export class FailureDetector {
     const evidence: SilenceEvidence = {
       missedPings: suspicion.pings,
       silentMs: nowMs - suspicion.sinceMs,
-      timeoutMs: this.#timeoutMs(peer),
+      timeoutMs: this.#getTimeoutMs(peer),
       port: peer.isPortOpen ? (suspicion.port ?? "no-answer") : "unknown",
       wasSeen: peer.mac !== undefined,
     }
@@ -384,7 +384,7 @@ export class FailureDetector {
     const isConfirmed = suspicion.confirmation?.isConfirmed === true
     const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
-    const confirmation = cause && this.#confirmationOf(peer, suspicion, evidence)
+    const confirmation = cause && this.#findConfirmation(peer, suspicion, evidence)
     if (cause !== undefined && confirmation !== undefined) {
       const missed = `${evidence.missedPings} heartbeats were not answered in ${Math.round(evidence.silentMs)} ms`
       peer.failure = { cause, reasons: [missed, confirmation] }
@@ -411,7 +411,7 @@ export class FailureDetector {
   }
 
   /** Returns the evidence that the peer has failed and not this node, or undefined if there is none. */
-  #confirmationOf(
+  #findConfirmation(
     peer: MonitoredPeer,
     suspicion: PeerSuspicion,
     { silentMs, timeoutMs }: SilenceEvidence,
@@ -452,7 +452,7 @@ export class FailureDetector {
    * Returns the ack timeout of a peer. If this node does not monitor the peer, it is estimated from the peers that it
    * does monitor.
    */
-  #timeoutMs(peer: MonitoredPeer): number {
+  #getTimeoutMs(peer: MonitoredPeer): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return heartbeatIntervalMs
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
@@ -462,7 +462,7 @@ export class FailureDetector {
    * Returns the state of a peer, and creates it if necessary. Returns undefined for a name that is neither a member nor
    * a known peer, so the map stays bounded.
    */
-  #peer(name: string): MonitoredPeer | undefined {
+  #getPeer(name: string): MonitoredPeer | undefined {
     const { config, members } = this.#context
     if (!this.peers.has(name) && config.liveness && members.has(name)) this.peers.set(name, new MonitoredPeer(name))
     return this.peers.get(name)

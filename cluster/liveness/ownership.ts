@@ -94,7 +94,7 @@ export class AddressOwnership {
     })
   }
 
-  stateOf(ip: Ip): Entry["state"] | undefined {
+  getState(ip: Ip): Entry["state"] | undefined {
     return this.#entries.get(ip)?.state
   }
 
@@ -106,7 +106,7 @@ export class AddressOwnership {
     return isTakenOver(this.#entries.get(ip))
   }
 
-  *announced(): Generator<Ip, undefined> {
+  *listAnnounced(): Generator<Ip, undefined> {
     for (const [ip, entry] of this.#entries) if (isAnnouncing(entry)) yield ip
   }
 
@@ -153,7 +153,7 @@ export class AddressOwnership {
     let isForwarded = true
     for (const name of watched.ahead) {
       if (this.#context.members.get(name)?.state !== "alive") continue
-      const failure = this.#failureOf(name, watched)
+      const failure = this.#getFailure(name, watched)
       if (failure === undefined) return this.#release(ip, watched.role, entry, name)
       replaced ??= { ...failure, from: name }
       isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
@@ -172,7 +172,7 @@ export class AddressOwnership {
   onPeerChange({ name }: MonitoredPeer): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
     for (const [ip, entry] of this.#entries)
-      if (isActive(entry) && this.#precedence(ip, name) !== "first") this.query(name, ip)
+      if (isActive(entry) && this.#getPrecedence(ip, name) !== "first") this.query(name, ip)
   }
 
   /** Asks a peer, in the next ping, whether it answers for the address. */
@@ -181,21 +181,21 @@ export class AddressOwnership {
   }
 
   /** Returns the next addresses to compare with the peer, in rotation. */
-  pingPayload(name: string): readonly HeartbeatAddressState[] {
+  buildPingPayload(name: string): readonly HeartbeatAddressState[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
     const next = ips.values().take(maxHeartbeatAddresses).toArray()
     for (const ip of next) if (ips.delete(ip)) ips.add(ip)
-    return next.map((ip) => ({ ip, precedence: this.#precedence(ip, name) }))
+    return next.map((ip) => ({ ip, precedence: this.#getPrecedence(ip, name) }))
   }
 
   /** Answers a peer's queries. If the peer has released an address, this node announces it last. */
-  ackPayload({ from, addresses }: Heartbeat): readonly HeartbeatAddressState[] {
+  buildAckPayload({ from, addresses }: Heartbeat): readonly HeartbeatAddressState[] {
     return addresses.map(({ ip, precedence }) => {
       if (precedence === "released") this.#onReleased(ip)
-      else if (precedence !== "none" && this.#precedence(ip, from) !== "first" && isActive(this.#entries.get(ip)))
+      else if (precedence !== "none" && this.#getPrecedence(ip, from) !== "first" && isActive(this.#entries.get(ip)))
         this.query(from, ip)
-      return { ip, precedence: this.#precedence(ip, from) }
+      return { ip, precedence: this.#getPrecedence(ip, from) }
     })
   }
 
@@ -252,13 +252,14 @@ export class AddressOwnership {
 
   /** Reclaims all addresses after this node was isolated or declared down. Each monitor may report the same outage. */
   onRejoin(): void {
-    for (const ip of this.announced()) if (this.#context.host.isOnLink(ip) && !this.#repeats.has(ip)) this.reclaim(ip)
+    for (const ip of this.listAnnounced())
+      if (this.#context.host.isOnLink(ip) && !this.#repeats.has(ip)) this.reclaim(ip)
   }
 
   /** Stops or resumes answering for an address that a host outside the cluster claims. */
   setCeased(ip: Ip, isCeased: boolean): void {
     if (isCeased) return this.#set(ip, { state: "ceased" })
-    if (this.stateOf(ip) === "ceased") this.#set(ip, undefined)
+    if (this.getState(ip) === "ceased") this.#set(ip, undefined)
     this.evaluate(ip)
   }
 
@@ -299,7 +300,7 @@ export class AddressOwnership {
   }
 
   /** Returns why a live gossip member cannot answer for the address on this segment, or undefined if it may. */
-  #failureOf(name: string, { ip, elsewhere }: RankedAddress): PeerFailure | undefined {
+  #getFailure(name: string, { ip, elsewhere }: RankedAddress): PeerFailure | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -391,7 +392,7 @@ export class AddressOwnership {
     peerPrecedence: HeartbeatAddressState["precedence"],
   ) {
     const { host, config } = this.#context
-    const ownPrecedence = this.#precedence(ip, from)
+    const ownPrecedence = this.#getPrecedence(ip, from)
     const lead = claimPrecedences.indexOf(ownPrecedence) - claimPrecedences.indexOf(peerPrecedence)
     if (ownPrecedence === "first" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
@@ -407,7 +408,7 @@ export class AddressOwnership {
     return true
   }
 
-  #precedence(ip: Ip, peer: string): HeartbeatAddressState["precedence"] {
+  #getPrecedence(ip: Ip, peer: string): HeartbeatAddressState["precedence"] {
     const entry = this.#entries.get(ip)
     const watched = this.table.get(ip)
     if (isActive(entry) && watched !== undefined) return this.#rank(watched, peer)

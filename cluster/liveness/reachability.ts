@@ -50,10 +50,10 @@ export class ReachabilityChecker {
   }
 
   /** Returns the next address that this node asks its monitor to check, if a check is due. */
-  nextSample(): Ip | undefined {
+  takeSample(): Ip | undefined {
     const { host } = this.#context
     if (host.nowMs() < this.#nextSampleMs) return undefined
-    const ip = this.#samples?.next().value ?? (this.#samples = this.#ownership.announced()).next().value
+    const ip = this.#samples?.next().value ?? (this.#samples = this.#ownership.listAnnounced()).next().value
     if (ip !== undefined) this.#nextSampleMs = host.reserveCheckMs()
     return ip
   }

@@ -38,7 +38,7 @@ export class SegmentLiveness {
   constructor(host: SegmentEnvironment, options: FailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
     this.#context = { host, config, members: new Map(), counts: { ...noLivenessCounts } }
-    this.#detector = new FailureDetector(this.#context, this.#listener(), options)
+    this.#detector = new FailureDetector(this.#context, this.#createListener(), options)
     this.#ownership = new AddressOwnership(this.#context, this.#detector)
     this.#conflicts = new ConflictHandler(this.#context, this.#detector, this.#ownership)
     this.#reachability = new ReachabilityChecker(this.#context, this.#ownership)
@@ -125,19 +125,19 @@ export class SegmentLiveness {
   }
 
   #reannounce(): void {
-    for (const ip of this.#ownership.announced())
+    for (const ip of this.#ownership.listAnnounced())
       if (this.#context.host.isOnLink(ip)) this.#ownership.reannounce(ip, heartbeatIntervalMs)
   }
 
-  #listener(): FailureDetectorListener {
+  #createListener(): FailureDetectorListener {
     return {
       dependsOn: (name) => this.#ownership.dependsOn(name),
       isNextAfter: (name) => this.#ownership.isNextAfter(name),
-      queriedPeers: () => this.#ownership.queries.keys(),
-      pingPayload: (name) => this.#ownership.pingPayload(name),
-      ackPayload: (ping) => ({
-        addresses: this.#ownership.ackPayload(ping),
-        sample: ping.from === this.#detector.firstMonitor ? this.#reachability.nextSample() : undefined,
+      listQueriedPeers: () => this.#ownership.queries.keys(),
+      buildPingPayload: (name) => this.#ownership.buildPingPayload(name),
+      buildAckPayload: (ping) => ({
+        addresses: this.#ownership.buildAckPayload(ping),
+        sample: ping.from === this.#detector.firstMonitor ? this.#reachability.takeSample() : undefined,
       }),
       onAck: (ack) => {
         this.#ownership.onAck(ack)

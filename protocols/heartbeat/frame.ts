@@ -52,20 +52,20 @@ export const deriveKeys = (gossipKeys: readonly Uint8Array[]): HeartbeatKeys =>
     createSecretKey(createHmac("sha256", key).update("troupe heartbeat").digest()),
   )
 
-const tagOf = (key: KeyObject, body: Uint8Array): Buffer =>
+const computeTag = (key: KeyObject, body: Uint8Array): Buffer =>
   createHmac("sha256", key).update(body).digest().subarray(0, tagBytes)
 
-const nameFieldBytes = (name: string): number => fieldHeaderBytes + Buffer.byteLength(name)
-const addressFieldBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip) === "ipv4" ? 4 : 16)
+const countNameBytes = (name: string): number => fieldHeaderBytes + Buffer.byteLength(name)
+const countAddressBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip) === "ipv4" ? 4 : 16)
 
 /** Returns how many of the first `messages` of one sender fit into a frame. The first one always does. */
 export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number {
-  let length = fixedBytes + nameFieldBytes(messages[0]?.from ?? "")
+  let length = fixedBytes + countNameBytes(messages[0]?.from ?? "")
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
-    length += fieldHeaderBytes + messageBytes + nameFieldBytes(to)
-    if (sample !== undefined) length += addressFieldBytes(sample)
-    for (const { ip } of addresses) length += addressFieldBytes(ip)
-    for (const { name } of suspects) length += nameFieldBytes(name)
+    length += fieldHeaderBytes + messageBytes + countNameBytes(to)
+    if (sample !== undefined) length += countAddressBytes(sample)
+    for (const { ip } of addresses) length += countAddressBytes(ip)
+    for (const { name } of suspects) length += countNameBytes(name)
     if (length > maxBodyBytes) return Math.max(1, i)
   }
   return messages.length
@@ -112,7 +112,7 @@ export function encodeHeartbeats(
   body.writeUInt16BE(length, 4)
   body.writeUInt8(keys.length, 6)
   scratch.copy(body, 7, 6, 12)
-  for (const [i, key] of keys.entries()) body.set(tagOf(key, body.subarray(0, length)), length + i * tagBytes)
+  for (const [i, key] of keys.entries()) body.set(computeTag(key, body.subarray(0, length)), length + i * tagBytes)
   return Buffer.from(scratch.subarray(0, ethernetHeaderLength + length + keys.length * tagBytes))
 }
 
@@ -131,7 +131,7 @@ export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result
   if (length < fixedBytes || length > maxBodyBytes || tags > maxTags || end > payload.length) return err("malformed")
   const body = payload.subarray(0, length)
   for (const key of keys) {
-    const tag = tagOf(key, body)
+    const tag = computeTag(key, body)
     for (let at = length; at < end; at += tagBytes)
       if (timingSafeEqual(tag, payload.subarray(at, at + tagBytes))) return decodeBody(body)
   }

@@ -44,31 +44,31 @@ function judge(change: Partial<NetworkInterface>, pattern?: string) {
 }
 
 const rules: readonly [name: string, change: Partial<NetworkInterface>, expected: ReturnType<typeof judge>][] = [
-  ["an ordinary one", {}, { present: true, arp: true, ndp: true, reasons: "" }],
-  ["without carrier", { up: false }, { present: true, arp: false, ndp: false, reasons: "down" }],
-  ["a bridge port", { hasMaster: true }, { present: true, arp: false, ndp: false, reasons: "has-master" }],
-  ["without ARP", { noArp: true }, { present: true, arp: false, ndp: false, reasons: "no-arp" }],
-  ["a VLAN without addresses", { addresses: [] }, { present: true, arp: true, ndp: false, reasons: "no-link-local" }],
+  ["an ordinary one", {}, { isPresent: true, arp: true, ndp: true, reasons: "" }],
+  ["without carrier", { up: false }, { isPresent: true, arp: false, ndp: false, reasons: "down" }],
+  ["a bridge port", { hasMaster: true }, { isPresent: true, arp: false, ndp: false, reasons: "has-master" }],
+  ["without ARP", { noArp: true }, { isPresent: true, arp: false, ndp: false, reasons: "no-arp" }],
+  ["a VLAN without addresses", { addresses: [] }, { isPresent: true, arp: true, ndp: false, reasons: "no-link-local" }],
   [
     "a tentative link-local address",
     { addresses: [{ ...linkLocal, tentative: true }] },
-    { present: true, arp: true, ndp: false, reasons: "no-link-local" },
+    { isPresent: true, arp: true, ndp: false, reasons: "no-link-local" },
   ],
   [
     "only a global IPv6 address",
     { addresses: [{ ...linkLocal, address: "2001:db8::1" }] },
-    { present: true, arp: true, ndp: false, reasons: "no-link-local" },
+    { isPresent: true, arp: true, ndp: false, reasons: "no-link-local" },
   ],
   [
     "the far end of fe80::/10",
     { addresses: [{ ...linkLocal, address: "febf::1" }] },
-    { present: true, arp: true, ndp: true, reasons: "" },
+    { isPresent: true, arp: true, ndp: true, reasons: "" },
   ],
-  ["without broadcast", { broadcast: false }, { present: true, arp: false, ndp: true, reasons: "no-broadcast" }],
+  ["without broadcast", { broadcast: false }, { isPresent: true, arp: false, ndp: true, reasons: "no-broadcast" }],
   [
     "a tunnel",
     { broadcast: false, mac: new Uint8Array(0), addresses: [] },
-    { present: true, arp: false, ndp: false, reasons: "no-broadcast,no-link-local" },
+    { isPresent: true, arp: false, ndp: false, reasons: "no-broadcast,no-link-local" },
   ],
 ]
 for (const [name, change, expected] of rules) {
@@ -76,15 +76,15 @@ for (const [name, change, expected] of rules) {
 }
 
 test("an excluded interface is always ignored", (t) => {
-  const excluded = { present: false, arp: false, ndp: false, reasons: "excluded" }
+  const excluded = { isPresent: false, arp: false, ndp: false, reasons: "excluded" }
   for (const name of ["docker0", "veth12ab", "lo", "cali9", "lxc1"]) t.deepEqual(judge({ name }, shipped), excluded)
   for (const name of ["eth0", "lo1", "ens5.100", "mydocker"]) t.true(judge({ name }, shipped).arp, name)
 })
 
 test("the pattern matches anywhere in the name, and leading Go flags apply", (t) => {
-  t.false(judge({ name: "myveth0" }, "veth").present)
-  t.false(judge({ name: "ETH0" }, "(?i)^eth").present)
-  t.true(judge({ name: "eth0" }, "").present)
+  t.false(judge({ name: "myveth0" }, "veth").isPresent)
+  t.false(judge({ name: "ETH0" }, "(?i)^eth").isPresent)
+  t.true(judge({ name: "eth0" }, "").isPresent)
 })
 
 test("Go's own syntax matches the same names as in MetalLB", (t) => {
@@ -103,8 +103,8 @@ test("Go's own syntax matches the same names as in MetalLB", (t) => {
     ["^a\\\\A$", "a\\A", "a"],
   ] as const
   for (const [pattern, matches, other] of rows) {
-    t.false(judge({ name: matches }, pattern).present, pattern)
-    t.true(judge({ name: other }, pattern).present, pattern)
+    t.false(judge({ name: matches }, pattern).isPresent, pattern)
+    t.true(judge({ name: other }, pattern).isPresent, pattern)
   }
   t.false(compileInterfacePattern("excludeInterfaces", "eth(?!0)").ok, "Go has no lookahead")
 })
