@@ -49,16 +49,16 @@ export const apiActor: Actor<ApiConfig, ApiState, never> = {
   start({ api, watched, subscriber }, context) {
     const services = new Set<ServiceKey>()
     const nodes = new Set<string>()
-    const keep = <K>(set: Set<K>, key: K, exists: boolean) => (exists ? set.add(key) : set.delete(key))
+    const track = <K>(set: Set<K>, key: K, exists: boolean) => (exists ? set.add(key) : set.delete(key))
     const send = (message: ApiMessage) => context.send(subscriber, message)
     return api.watch(watched, {
       service(key, service) {
-        keep(services, key, service !== undefined)
+        track(services, key, service !== undefined)
         send({ kind: "service", key, service })
       },
       endpoints: (key, endpoints) => send({ kind: "endpoints", key, endpoints }),
       node(name, node) {
-        keep(nodes, name, node !== undefined)
+        track(nodes, name, node !== undefined)
         send({ kind: "node", name, node })
       },
       configuration: (facts) => send({ kind: "configuration", facts }),

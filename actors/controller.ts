@@ -19,7 +19,7 @@ export interface ControllerConfig extends Pick<AllocatorConfig, "retention" | "p
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** Returns true if this controller is the leader. Called at each start. Absent without leader election. */
-  readonly leading?: () => boolean
+  readonly isLeader?: () => boolean
 }
 
 /** The messages that make `/controller` lead or stand by. Both are idempotent. */
@@ -36,7 +36,7 @@ interface ControllerState {
   /** The controller's running child actors. Empty in a standby controller. */
   readonly children: readonly ActorRef<never>[]
   /** The paths of the children that are stopping. */
-  readonly leaving: ReadonlySet<string>
+  readonly stopping: ReadonlySet<string>
   readonly waiting: readonly ActorRef<"standing by">[]
   /** True if a `lead` message arrived while children were stopping. */
   readonly shouldLeadAfterStop: boolean
@@ -56,8 +56,8 @@ export const controllerActor: Actor<ControllerConfig, ControllerState, Message> 
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },
   start(config, context) {
-    const idle = { config, children: [], leaving: new Set<string>(), waiting: [], shouldLeadAfterStop: false }
-    return config.leading?.() === false ? idle : lead(idle, context)
+    const idle = { config, children: [], stopping: new Set<string>(), waiting: [], shouldLeadAfterStop: false }
+    return config.isLeader?.() === false ? idle : lead(idle, context)
   },
   receive(state, message, context) {
     switch (message.kind) {
@@ -75,7 +75,7 @@ export const controllerActor: Actor<ControllerConfig, ControllerState, Message> 
 
 function lead(state: ControllerState, context: Self): ControllerState {
   if (state.children.length > 0) return state
-  if (state.leaving.size > 0) return { ...state, shouldLeadAfterStop: true }
+  if (state.stopping.size > 0) return { ...state, shouldLeadAfterStop: true }
   const { api, loadBalancerClass = "", namespace = "metallb-system", history, retention, probeStore } = state.config
   const writer = context.spawn({
     id: "writer",
@@ -100,24 +100,24 @@ function lead(state: ControllerState, context: Self): ControllerState {
 }
 
 function standBy(state: ControllerState, replyTo: ActorRef<"standing by">, context: Self): ControllerState {
-  const { children, leaving } = state
+  const { children, stopping } = state
   if (children.length > 0) state.config.api.clearDesiredState()
   for (const child of children) context.watch(child, () => ({ kind: "gone", path: child.path }))
   for (const child of children.toReversed()) context.stop(child)
   const next = {
     ...state,
     children: [],
-    leaving: new Set([...leaving, ...children.map(({ path }) => path)]),
+    stopping: new Set([...stopping, ...children.map(({ path }) => path)]),
     waiting: [...state.waiting, replyTo],
     shouldLeadAfterStop: false,
   }
-  return next.leaving.size > 0 ? next : finishStandBy(next, context)
+  return next.stopping.size > 0 ? next : finishStandBy(next, context)
 }
 
 function onChildExit(state: ControllerState, path: string, context: Self): ControllerState {
-  const leaving = new Set([...state.leaving].filter((one) => one !== path))
-  const next = { ...state, leaving }
-  return leaving.size > 0 ? next : finishStandBy(next, context)
+  const stopping = new Set([...state.stopping].filter((other) => other !== path))
+  const next = { ...state, stopping }
+  return stopping.size > 0 ? next : finishStandBy(next, context)
 }
 
 function finishStandBy(state: ControllerState, context: Self): ControllerState {

@@ -122,7 +122,7 @@ interface SpeakerState {
    */
   readonly keyring?: Keyring
   /** True if `troupe drain` drained this node. It is sent again to a restarted announcer. */
-  readonly drained: boolean
+  readonly isDrained: boolean
 }
 
 /**
@@ -241,7 +241,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       lastValid: undefined,
       lastTable: new DesiredStateReplica(),
       lastPeers: new DesiredStateReplica(),
-      drained: false,
+      isDrained: false,
     }
   },
   receive(state, message, context) {
@@ -264,13 +264,13 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       case "unneeded":
         return endThread(state, message.thread, context)
       case "peers-started":
-        return peersStarted(state, context)
+        return onPeersStarted(state, context)
       case "reports-started":
         context.send(state.announcer, message)
         context.send(state.peers, message)
         return state
       case "announcer-started":
-        if (state.drained) context.send(state.announcer, { kind: "drain", drained: true })
+        if (state.isDrained) context.send(state.announcer, { kind: "drain", drained: true })
         if (state.lastValid !== undefined) {
           context.send(state.announcer, { kind: "last-valid", snapshot: state.lastValid })
         }
@@ -293,11 +293,11 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         return state
       case "drain":
         context.send(state.announcer, message)
-        return { ...state, drained: message.drained }
+        return { ...state, isDrained: message.drained }
       case "drain-status":
       case "status":
       case "metrics":
-        void answerWithPeers(state, message, context)
+        void forwardWithPeersStatus(state, message, context)
         return state
       case "routes":
         if (state.bgpThreads.bgp === "absent") context.send(message.replyTo, noRoutes)
@@ -324,7 +324,7 @@ const peersAnswerMs = 500
  * Adds the state of the BGP sessions to a request and forwards it to the announcer, without blocking this actor. After
  * a time-out the sessions are left out.
  */
-async function answerWithPeers(
+async function forwardWithPeersStatus(
   { peers, announcer }: SpeakerState,
   request: Extract<SpeakerMessage, { readonly kind: "status" | "metrics" | "drain-status" }>,
   context: Context<Message>,
@@ -340,8 +340,8 @@ async function answerWithPeers(
 const withThread = (
   state: SpeakerState,
   thread: PeeringThreadName,
-  is: SpeakerState["bgpThreads"][PeeringThreadName],
-): SpeakerState => ({ ...state, bgpThreads: { ...state.bgpThreads, [thread]: is } })
+  threadState: SpeakerState["bgpThreads"][PeeringThreadName],
+): SpeakerState => ({ ...state, bgpThreads: { ...state.bgpThreads, [thread]: threadState } })
 
 /** The time after which an unused BGP or BFD thread stops. It lets the thread close its sessions first. */
 const unneededMs = 60_000
@@ -356,11 +356,11 @@ function onThreadDemand(
   // The FRR backend always runs, because it has to remove the peers of an earlier process. It needs no thread.
   const needed = { bgp: hasPeers || state.config.frr !== undefined, bfd }
   for (const thread of ["bgp", "bfd"] as const) {
-    const is = next.bgpThreads[thread]
+    const threadState = next.bgpThreads[thread]
     if (needed[thread] === true) {
       context.timers.cancel(`unneeded:${thread}`)
-      if (is === "absent") next = startThread(next, thread, context)
-    } else if (needed[thread] === false && is !== "absent") {
+      if (threadState === "absent") next = startThread(next, thread, context)
+    } else if (needed[thread] === false && threadState !== "absent") {
       context.timers.set(`unneeded:${thread}`, unneededMs, { kind: "unneeded", thread })
     }
   }
@@ -382,7 +382,7 @@ function endThread(state: SpeakerState, thread: PeeringThreadName, context: Cont
   return withThread(state, thread, "absent")
 }
 
-function peersStarted(state: SpeakerState, context: Context<Message>): SpeakerState {
+function onPeersStarted(state: SpeakerState, context: Context<Message>): SpeakerState {
   const { peers, lastPeers, bgpThreads, announcer } = state
   const saved = lastPeers.save()
   if (saved !== undefined) context.send(peers, { kind: "restore", saved })
@@ -435,7 +435,7 @@ async function shutDown(
   const leaveMs = config.leaveMs ?? 1200
   context.log.info("starting shutdown", { op: "shutdown" })
   if (api !== undefined) context.stop(api)
-  const prepared = await prepare(state, context)
+  const prepared = await requestShutdownPlan(state, context)
   await Promise.all([
     gossip && context.ask<GossipCommand, { kind: "left" }>(gossip, (replyTo) => ({ kind: "leave", replyTo }), leaveMs),
     closeSessions(state, leaveMs, context),
@@ -452,13 +452,13 @@ async function shutDown(
  * Requests the shutdown plan. Returns undefined if hand-overs are off or the announcer does not reply; the table then
  * stays unchanged.
  */
-async function prepare(
+async function requestShutdownPlan(
   { config, gossip, layer2, announcer }: SpeakerState,
   context: Context<Message>,
 ): Promise<ShutdownPlan | undefined> {
   if (config.livenessConfig !== undefined && gossip !== undefined) {
-    const make = (replyTo: ActorRef<ShutdownPlan>): AnnouncerCommand => ({ kind: "leave", replyTo })
-    const prepared = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, make, prepareMs)
+    const createRequest = (replyTo: ActorRef<ShutdownPlan>): AnnouncerCommand => ({ kind: "leave", replyTo })
+    const prepared = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, createRequest, prepareMs)
     if (prepared.ok) return prepared.value
   }
   // A later update must not reopen BGP sessions.
@@ -469,7 +469,7 @@ async function prepare(
 
 async function handOver(
   { layer2 }: SpeakerState,
-  { followed, withoutSuccessor }: ShutdownPlan,
+  { handOverCount, withoutSuccessor }: ShutdownPlan,
   leaveMs: number,
   context: Context<Message>,
 ): Promise<void> {
@@ -482,7 +482,7 @@ async function handOver(
       service,
     })
   }
-  if (followed === 0) return
+  if (handOverCount === 0) return
   const { clock } = context.environment
   const fromMs = clock.monotonicMs()
   const done = await context.ask<Layer2Command, HandOverReply>(
@@ -491,8 +491,9 @@ async function handOver(
     leaveMs,
   )
   const durationMs = Math.round(clock.monotonicMs() - fromMs)
-  if (done.ok) context.log.info("addresses are handed over", { ...logFields, services: followed, durationMs })
-  else context.log.warn("the hand-over of some addresses timed out", { ...logFields, services: followed, durationMs })
+  if (done.ok) context.log.info("addresses are handed over", { ...logFields, services: handOverCount, durationMs })
+  else
+    context.log.warn("the hand-over of some addresses timed out", { ...logFields, services: handOverCount, durationMs })
 }
 
 /** Closes BGP before BFD, because a router may treat the end of BFD as a path failure. */

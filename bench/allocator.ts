@@ -58,7 +58,7 @@ function onePool(cidr: string, percent: number): OnePool {
   if (pool === undefined) throw new Error(`no pool of ${cidr}`)
   const allocator = new PoolAllocator(pool)
   const family = pool.blocks[0]?.family ?? "ipv4"
-  const wanted = (allocator.counters().available[family] * BigInt(percent)) / 100n
+  const wanted = (allocator.getCounters().available[family] * BigInt(percent)) / 100n
   const held = Number(wanted < BigInt(maxServices) ? wanted : BigInt(maxServices))
   for (let i = 0; i < held; i++) allocator.take(terms(`held/${i}`), [family])
   const aNewOne = perSecond((i) => {
@@ -117,7 +117,7 @@ async function live(percent: number): Promise<number> {
     },
   })
   api.onService = () => undefined // Disables a test-only check that scans all Services.
-  await until(async () => (await metrics()).ready, 300_000)
+  await until(async () => (await metrics()).isReady, 300_000)
   const each: number[] = []
   for (let round = 0; round <= rounds; round++) {
     const keys = Array.from({ length: services }, (_, i) => `new/${round}-${i}`)

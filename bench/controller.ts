@@ -119,7 +119,7 @@ async function measure(services: number): Promise<void> {
     for (let i = 0; i < poolCount; i++)
       await order({ kind: "pool", name: `p${String(i).padStart(2, "0")}`, addresses: [`10.1.${i}.0/24`] })
     let controller = await start(kubeconfig)
-    await controller.until(({ ready }) => ready)
+    await controller.until(({ isReady }) => isReady)
 
     controller.begin()
     const creating = order({ kind: "create", from: 0, to: services })
@@ -136,7 +136,7 @@ async function measure(services: number): Promise<void> {
     await controller.stop()
     controller = await start(kubeconfig)
     controller.begin()
-    await controller.until(({ ready }) => ready)
+    await controller.until(({ isReady }) => isReady)
     await controller.quiet()
     rows.push(controller.row(`restart with ${services} assigned: ready`, { services }))
 

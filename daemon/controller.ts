@@ -79,12 +79,12 @@ export async function runController(context: DaemonContext): Promise<number> {
   if (isAllocator) {
     // A standby keeps its cache warm, so that it can take over quickly.
     api.watch({ services: true, configuration: true }, { synced: () => (synced = true) })
-    const leading = () => lead.role() === "leader"
-    system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, leading } })
+    const isLeader = () => lead.role() === "leader"
+    system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
     const config = {
       api: restrictToLeader(api, lead.leading),
       namespace,
-      leading,
+      isLeader,
       ...(history.ref && { history: history.ref }),
     }
     const retention = {
@@ -165,7 +165,7 @@ export async function runController(context: DaemonContext): Promise<number> {
       system,
       notReady: async () => {
         // A standby that takes over stays ready, so that it keeps serving webhooks.
-        ready ||= !isAllocator || (lead.role() === "standby" ? synced : ((await allocatorMetrics())?.ready ?? false))
+        ready ||= !isAllocator || (lead.role() === "standby" ? synced : ((await allocatorMetrics())?.isReady ?? false))
         if (ready) return lead.notReady()
         return synced
           ? "the initial sync of Services is not complete"

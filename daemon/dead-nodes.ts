@@ -9,7 +9,7 @@ import type { MetricsExporter } from "./metrics/exporter.ts"
  * Parses the `--dead-node-*` flags.
  * @throws {UserError} if one is invalid.
  */
-export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "fence" | "limits"> {
+export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "shouldFence" | "limits"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
     throw new UserError(`--dead-node-endpoints must be report or fence, got ${JSON.stringify(mode)}`)
@@ -17,7 +17,7 @@ export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "f
   const afterMs = parseDurationMs(after)
   if (afterMs === undefined || afterMs < 0)
     throw new UserError(`--dead-node-after must be a duration such as 5s, got ${JSON.stringify(after)}`)
-  return { fence: mode === "fence", limits: { afterMs, atOnce: flags.number("dead-node-limit") } }
+  return { shouldFence: mode === "fence", limits: { afterMs, atOnce: flags.number("dead-node-limit") } }
 }
 
 /** Exports the dead-node metrics, unless `status` is undefined. */

@@ -15,7 +15,7 @@ export interface DeadNodeEvidence {
   /** The result of this controller's own probe. It guards against stale reports after a network partition. */
   readonly answersController: "yes" | "no" | "not-known-yet"
   /** True if the node's kubelet has renewed its Lease since the node was first reported as unresponsive. */
-  readonly leaseRenewed: boolean
+  readonly isLeaseRenewed: boolean
   /** How long this controller has been connected to the API server without a gap. */
   readonly connectedForMs: number
   readonly limits: DeadNodeLimits
@@ -24,8 +24,8 @@ export interface DeadNodeEvidence {
 /** The state of a Node in Kubernetes. */
 export interface DeadNodeCandidate {
   /** True if Kubernetes has marked the node as not ready or unreachable. */
-  readonly notReady: boolean
-  readonly cordoned: boolean
+  readonly isNotReady: boolean
+  readonly isCordoned: boolean
 }
 
 /** The operator's limits on declaring nodes dead. */
@@ -64,14 +64,14 @@ const settledMs = 10_000
  */
 export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
-  const notDead = (...reasons: readonly DeadNodeReason[]): DeadNodeVerdict => ({ decision: "not-dead", reasons })
+  const decideNotDead = (...reasons: readonly DeadNodeReason[]): DeadNodeVerdict => ({ decision: "not-dead", reasons })
   const known = nodes.get(node)
-  if (known === undefined || known.notReady) return notDead({ rule: "node-not-ready" })
-  if (evidence.leaseRenewed) return notDead({ rule: "lease-renewed" })
-  if (evidence.answersController === "yes") return notDead({ rule: "answers-controller" })
+  if (known === undefined || known.isNotReady) return decideNotDead({ rule: "node-not-ready" })
+  if (evidence.isLeaseRenewed) return decideNotDead({ rule: "lease-renewed" })
+  if (evidence.answersController === "yes") return decideNotDead({ rule: "answers-controller" })
   const reports = [...evidence.reports].filter(([speaker]) => speaker !== node)
   for (const [speaker, { answered }] of reports)
-    if (answered.includes(node)) return notDead({ rule: "answers", to: speaker })
+    if (answered.includes(node)) return decideNotDead({ rule: "answers", to: speaker })
   // A speaker that gets no reply from any node has lost its own link.
   const connected = reports.filter(([, { answered }]) => answered.length > 0)
   const silences = connected.flatMap(([to, { silentForMs }]) => {
@@ -82,19 +82,24 @@ export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const silent: DeadNodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
   // A node stays dead until there is a sign of life, even while the reporting speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
-  if (silences.length === 0) return notDead({ rule: "no-reports" })
+  if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)
   if (silences.length - late.length < 2)
-    return notDead(silent, late.length > 0 ? { rule: "reported-late", by: late.toSorted() } : { rule: "single-report" })
-  if (known.cordoned) return notDead(silent, { rule: "cordoned" })
-  if (forMs < limits.afterMs) return notDead(silent, { rule: "too-short", afterMs: limits.afterMs })
-  if (evidence.connectedForMs < settledMs) return notDead(silent, { rule: "recent-api-outage" })
+    return decideNotDead(
+      silent,
+      late.length > 0 ? { rule: "reported-late", by: late.toSorted() } : { rule: "single-report" },
+    )
+  if (known.isCordoned) return decideNotDead(silent, { rule: "cordoned" })
+  if (forMs < limits.afterMs) return decideNotDead(silent, { rule: "too-short", afterMs: limits.afterMs })
+  if (evidence.connectedForMs < settledMs) return decideNotDead(silent, { rule: "recent-api-outage" })
   const others = new Set(reports.flatMap(([, { silentForMs }]) => [...silentForMs.keys()]))
-  const lost = [...others].filter((other) => other !== node && !dead.has(other) && nodes.get(other)?.notReady === false)
-  if (lost.length > 0) return notDead(silent, { rule: "others-silent", others: lost.toSorted() })
+  const lost = [...others].filter(
+    (other) => other !== node && !dead.has(other) && nodes.get(other)?.isNotReady === false,
+  )
+  if (lost.length > 0) return decideNotDead(silent, { rule: "others-silent", others: lost.toSorted() })
   const max = Math.min(limits.atOnce, Math.floor(nodes.size / 3))
-  if (dead.size >= max) return notDead(silent, { rule: "too-many-dead", dead: [...dead].toSorted(), max })
-  if (evidence.answersController === "not-known-yet") return notDead(silent, { rule: "probe-pending" })
+  if (dead.size >= max) return decideNotDead(silent, { rule: "too-many-dead", dead: [...dead].toSorted(), max })
+  if (evidence.answersController === "not-known-yet") return decideNotDead(silent, { rule: "probe-pending" })
   return { decision: "dead", reasons: [silent] }
 }
 

@@ -10,10 +10,10 @@ export interface ServiceConditionDefinition {
   /**
    * Reasons of findings that are more specific than `reasons`. They do not raise the condition, but explain it better.
    */
-  readonly better?: readonly FindingReason[]
+  readonly detailedReasons?: readonly FindingReason[]
   /** The condition's status while a speaker reports one of `reasons`. */
   readonly status: ServiceCondition["status"]
-  readonly over: ServiceCondition
+  readonly resolved: ServiceCondition
   /** The reason of the Event that the controller records. Absent if the speakers record their own. */
   readonly event?: string
 }
@@ -23,7 +23,7 @@ export const splitBrainCondition: ServiceConditionDefinition = {
   type: `${apiGroup}/SplitBrain`,
   reasons: ["GossipSplit", "BothAnnounce"],
   status: "True",
-  over: {
+  resolved: {
     status: "False",
     reason: "Healed",
     message: "no address of this Service is announced by two nodes any longer",
@@ -34,9 +34,9 @@ export const splitBrainCondition: ServiceConditionDefinition = {
 export const reachableCondition: ServiceConditionDefinition = {
   type: `${apiGroup}/Reachable`,
   reasons: ["NoReply", "NoSession"],
-  better: ["RequestsLost", "RepliesLost", "NotAnswering"],
+  detailedReasons: ["RequestsLost", "RepliesLost", "NotAnswering"],
   status: "False",
-  over: {
+  resolved: {
     status: "True",
     reason: "Healed",
     message: "no speaker reports this Service as unreachable any longer",
@@ -50,12 +50,12 @@ export interface SpeakerFinding extends Pick<ServiceFinding, "reason" | "message
    * True if the finding was reported after this controller started. An older finding may come from a node that is gone,
    * so it can keep a condition but not raise one.
    */
-  readonly fresh: boolean
+  readonly isFresh: boolean
 }
 
 /** Returns the condition to write, given the `present` one and `all` findings. Returns undefined if nothing changes. */
 export function decideCondition(
-  { status, over, reasons, better = [] }: ServiceConditionDefinition,
+  { status, resolved, reasons, detailedReasons = [] }: ServiceConditionDefinition,
   present: ServiceCondition | undefined,
   all: readonly SpeakerFinding[],
 ): ServiceCondition | undefined {
@@ -64,11 +64,11 @@ export function decideCondition(
   const enough = all.filter(
     ({ reason, nodes = 1 }) => reasons.includes(reason) && (byReason.get(reason)?.length ?? 0) >= nodes,
   )
-  const explaining = all.filter(({ reason }) => better.includes(reason))
+  const explaining = all.filter(({ reason }) => detailedReasons.includes(reason))
   const claims = enough.length > 0 && explaining.length > 0 ? explaining : enough
-  if (claims.length === 0) return isCurrent ? over : undefined
+  if (claims.length === 0) return isCurrent ? resolved : undefined
   // Speakers word the same finding differently. Keep the current message while one of them still reports it.
   if (isCurrent && claims.some(({ message }) => message === present.message)) return undefined
-  const claim = claims.find(({ fresh }) => fresh)
+  const claim = claims.find(({ isFresh }) => isFresh)
   return claim && { status, reason: claim.reason, message: claim.message }
 }

@@ -86,7 +86,7 @@ async function probe(
     },
   )
   if (!socket.ok) return { kind: "failed" }
-  const sent = socket.value.send(probeFrame(link, address, isRetry))
+  const sent = socket.value.send(buildProbeFrame(link, address, isRetry))
   await new Promise<void>((resolve) => void timers.after(intervalMs, resolve))
   socket.value.close()
   return sent.ok ? result : { kind: "failed" }
@@ -96,7 +96,7 @@ async function probe(
  * Builds an ARP or NDP probe. An IPv6 retry is an ordinary Neighbor Solicitation, for hosts that ignore duplicate
  * address detection.
  */
-function probeFrame({ mac, addresses }: NetworkInterface, target: Ip, isRetry: boolean): Uint8Array {
+function buildProbeFrame({ mac, addresses }: NetworkInterface, target: Ip, isRetry: boolean): Uint8Array {
   if (getIpFamily(target) === "ipv4") return buildArpRequestFrame({ mac, senderIp: undefined, target, to: undefined })
   const linkLocal = isRetry ? addresses.find(({ address }) => address.startsWith("fe80:")) : undefined
   return buildSolicitationFrame({

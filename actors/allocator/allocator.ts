@@ -223,17 +223,17 @@ function onServiceDeleted(state: AllocatorState, key: ServiceKey, context: Alloc
   const entry = state.services.get(key)
   if (entry === undefined) return
   if (state.running?.key === key) entry.isDeleted = true
-  else remove(state, key, context)
+  else removeService(state, key, context)
 }
 
 function removeIfFinished(state: AllocatorState, key: ServiceKey, context: AllocatorContext): void {
   const entry = state.services.get(key)
   const decision = entry?.last?.verdict?.decision
-  const idle = decision?.state === "not-wanted" && !decision.hasChanged && !state.converging.has(key)
-  if (entry?.isDeleted || (entry && idle && !needsReconcile(entry.facts))) remove(state, key, context)
+  const isIdle = decision?.state === "not-wanted" && !decision.hasChanged && !state.converging.has(key)
+  if (entry?.isDeleted || (entry && isIdle && !needsReconcile(entry.facts))) removeService(state, key, context)
 }
 
-function remove(state: AllocatorState, key: ServiceKey, context: AllocatorContext): void {
+function removeService(state: AllocatorState, key: ServiceKey, context: AllocatorContext): void {
   const entry = state.services.get(key)
   if (entry === undefined) return
   context.stop(entry.ref)

@@ -17,50 +17,50 @@ export function buildAllocationLogLines(
   reasons: readonly AllocationReason[],
   events: readonly PendingEvent[],
 ): readonly LogLine[] {
-  return [...reasons.flatMap(linesOf), ...events.flatMap(deprecation)]
+  return [...reasons.flatMap(toLogLines), ...events.flatMap(toDeprecationLines)]
 }
 
-const clearing = (level: LogSeverity, message: string, fields: LogLine["fields"]): LogLine => ({
+const buildClearLine = (level: LogSeverity, message: string, fields: LogLine["fields"]): LogLine => ({
   level,
   message,
   fields: { event: "clearAssignment", ...fields },
 })
-const growing: LogLine = {
+const additionalIpLine: LogLine = {
   level: "info",
   message: "familyPolicy is PreferDualStack, trying to assign additional ip",
   fields: { event: "tryAssignAdditionalIP" },
 }
 
-function linesOf(reason: AllocationReason): readonly LogLine[] {
+function toLogLines(reason: AllocationReason): readonly LogLine[] {
   switch (reason.kind) {
     case "not-a-load-balancer":
-      return [clearing("debug", "not a LoadBalancer", { reason: "notLoadBalancer" })]
+      return [buildClearLine("debug", "not a LoadBalancer", { reason: "notLoadBalancer" })]
     case "no-pools":
-      return [clearing("debug", "pools are empty", { reason: "noConfig" })]
+      return [buildClearLine("debug", "pools are empty", { reason: "noConfig" })]
     case "no-cluster-ips":
-      return [clearing("info", "No ClusterIPs", { reason: "noClusterIPs" })]
+      return [buildClearLine("info", "No ClusterIPs", { reason: "noClusterIPs" })]
     case "dual-stack-needs-two-cluster-ips": {
       const text = "requires dual stack but clusterips are not dual stack"
-      return [clearing("error", text, { reason: text, clusterips: reason.clusterIPs })]
+      return [buildClearLine("error", text, { reason: text, clusterips: reason.clusterIPs })]
     }
     case "current-family-unknown":
-      return [clearing("error", "Failed to retrieve lbIPs family", { reason: "nolbIPsIPFamily" })]
+      return [buildClearLine("error", "Failed to retrieve lbIPs family", { reason: "nolbIPsIPFamily" })]
     case "service-family-unknown":
-      return [clearing("error", "Failed to retrieve clusterIPs family", { reason: "noclusterIPsIPFamily" })]
+      return [buildClearLine("error", "Failed to retrieve clusterIPs family", { reason: "noclusterIPsIPFamily" })]
     case "not-kept":
       return [
-        clearing("info", "current IP not allowed by config, clearing", {
+        buildClearLine("info", "current IP not allowed by config, clearing", {
           error: describeAllocationRefusal(reason.refusal),
           ip: reason.addresses,
         }),
       ]
     case "other-pool-requested": {
       const message = "user requested a different pool than the one currently assigned"
-      return [clearing("info", message, { reason: "differentPoolRequested", pool: reason.pool })]
+      return [buildClearLine("info", message, { reason: "differentPoolRequested", pool: reason.pool })]
     }
     case "other-addresses-requested": {
       const message = "user requested a different IP than the one currently assigned"
-      return [clearing("info", message, { reason: "differentIPRequested", ip: reason.addresses })]
+      return [buildClearLine("info", message, { reason: "differentIPRequested", ip: reason.addresses })]
     }
     case "request-invalid": {
       const fields = { event: "loadbalancerIP", error: describeAllocationRefusal(reason.error) }
@@ -69,11 +69,14 @@ function linesOf(reason: AllocationReason): readonly LogLine[] {
     case "assigned": {
       const { addresses, pool } = reason
       if (reason.method !== "added-family")
-        return [allocated("IP address assigned by controller", { ip: addresses, pool })]
-      return [growing, allocated("Additional IP address assigned by controller", { ip: addresses.at(-1), pool })]
+        return [buildAllocatedLine("IP address assigned by controller", { ip: addresses, pool })]
+      return [
+        additionalIpLine,
+        buildAllocatedLine("Additional IP address assigned by controller", { ip: addresses.at(-1), pool }),
+      ]
     }
     case "family-not-added":
-      return [growing]
+      return [additionalIpLine]
     case "not-assigned": {
       if (reason.refusal.kind === "probe-pending") return []
       const fields = { op: "allocateIPs", error: describeAllocationRefusal(reason.refusal) }
@@ -102,14 +105,14 @@ function linesOf(reason: AllocationReason): readonly LogLine[] {
   }
 }
 
-const allocated = (message: string, fields: LogLine["fields"]): LogLine => ({
+const buildAllocatedLine = (message: string, fields: LogLine["fields"]): LogLine => ({
   level: "info",
   message,
   fields: { event: "ipAllocated", ...fields },
 })
 
 /** Returns the log line for a `deprecatedAnnotation` Event. */
-function deprecation({ reason, message }: PendingEvent): readonly LogLine[] {
+function toDeprecationLines({ reason, message }: PendingEvent): readonly LogLine[] {
   if (reason !== "deprecatedAnnotation") return []
   const fields = { event: reason, annotation: message.split(" ").at(-1) }
   const text = "The used annotation is deprecated. Support might get removed in future versions"

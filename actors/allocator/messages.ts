@@ -111,7 +111,7 @@ export type AllocatorInternalMessage =
       readonly kind: "reconciled"
       readonly key: ServiceKey
       readonly outcome: ServiceReconcileResult | undefined
-      readonly timedOut: boolean
+      readonly hasTimedOut: boolean
     }
   | { readonly kind: "retry" }
   | { readonly kind: "pool-statuses-due" }
@@ -156,7 +156,7 @@ export interface AllocatorMetrics {
     readonly errors: readonly ValidationError[]
   }
   /** True if the initial sync is complete, or cannot start because the configuration is invalid. */
-  readonly ready: boolean
+  readonly isReady: boolean
 }
 
 /** The latest verdict for a Service, without the reasons for skipped pools. */

@@ -3,7 +3,7 @@ import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorMetrics } from "./messages.ts"
 import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
-const none: PoolCounters = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
+const emptyCounters: PoolCounters = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
 
 export const countAddressesInUse = ({ assigned }: PoolCounters): bigint => assigned.ipv4 + assigned.ipv6
 
@@ -34,7 +34,7 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
   const { byAddress, evictions } = state.reservations.retention
   const pools = [...state.pools].sort(([a], [b]) => (a < b ? -1 : 1))
   return {
-    pools: pools.map(([pool, { counters = none }]) => {
+    pools: pools.map(([pool, { counters = emptyCounters }]) => {
       const { ipv4, ipv6 } = counters.available
       const total = countAddressesInUse(counters) + ipv4 + ipv6
       return { pool, inUse: countAddressesInUse(counters), total, counters, services: holders.get(pool) ?? 0 }
@@ -49,6 +49,6 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
     updates: state.updates,
     updateErrors: state.updateErrors,
     configuration: { loaded: state.snapshot !== undefined, stale: state.errors.length > 0, errors: state.errors },
-    ready: state.isReady || isWithoutConfiguration(state),
+    isReady: state.isReady || isWithoutConfiguration(state),
   }
 }

@@ -31,14 +31,19 @@ export function applyPoolConfiguration(
     state.errors = errors
     const texts = errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
     const message = `configuration error: ${errors.map(({ text }) => text).join("\n")}`
-    report(state, { status: "False", reason: "ConfigurationError", message }, "refused", context)
+    reportConfiguration(state, { status: "False", reason: "ConfigurationError", message }, "refused", context)
     context.log.error("failed to parse the configuration", { op: "setConfig", error: errors[0]?.text, errors: texts })
     return
   }
   state.errors = []
   const { pools } = compiled.value
   const isSame = state.snapshot !== undefined && isDeepStrictEqual(state.snapshot, pools)
-  report(state, { status: "True", reason: "Reconciled", message: "" }, isSame ? "unchanged" : "adopted", context)
+  reportConfiguration(
+    state,
+    { status: "True", reason: "Reconciled", message: "" },
+    isSame ? "unchanged" : "adopted",
+    context,
+  )
   if (isSame) {
     const message = "configuration did not change, ignoring"
     return context.log.debug(message, { event: message })
@@ -56,7 +61,7 @@ export function applyPoolConfiguration(
  * Reports whether the configuration is valid, if that has changed. Also records each activated configuration in the
  * history.
  */
-function report(
+function reportConfiguration(
   state: AllocatorState,
   condition: ConfigurationCondition,
   result: "adopted" | "unchanged" | "refused",
@@ -91,7 +96,7 @@ function updatePoolActors(
   for (const [name, pool] of wanted) {
     if (state.pools.has(name)) continue
     const config = { pool, allocator: context.self }
-    const ref = context.spawn({ id: `pools/${name}`, actor: poolActor, config, mailbox })
+    const ref = context.spawn({ id: `pools/${name}`, actor: poolActor, config, mailbox: poolMailbox })
     state.pools.set(name, { pool, ref, incarnation: undefined, counters: undefined })
     changed.add(name)
   }
@@ -104,4 +109,4 @@ function updatePoolActors(
 export const areAllPoolsUp = ({ pools }: AllocatorState): boolean =>
   pools.values().every(({ incarnation }) => incarnation !== undefined)
 
-const mailbox = { capacity: 100_000, overflow: "drop-newest" } as const
+const poolMailbox = { capacity: 100_000, overflow: "drop-newest" } as const

@@ -28,7 +28,7 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
   kind: "pool",
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
-    const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.counters() }
+    const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
     // The reference names this instance, so that it never receives a `serve` meant for its predecessor.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
@@ -69,7 +69,7 @@ const reply = (to: ActorRef<PoolReply>, response: PoolReply, context: Context<Po
   context.send(to, response)
 
 function sendCountersIfChanged(state: PoolState, context: Context<PoolMessage>): PoolState {
-  const counters = state.addresses.counters()
+  const counters = state.addresses.getCounters()
   const same = isDeepStrictEqual(counters, state.lastSent)
   return same ? state : sendCounters({ ...state, lastSent: counters }, context)
 }

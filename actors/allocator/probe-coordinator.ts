@@ -168,9 +168,12 @@ export class ConflictProbeCoordinator {
     const compiled = compileConfiguration({ ...selectAllocationFacts(facts), l2Advertisements: facts.l2Advertisements })
     const pool = compiled.ok ? findPool(compiled.value.pools, [address]) : undefined
     const covered = facts.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
-    const lastFailureMs = ({ name }: NodeFacts) => this.#inconclusiveAtMs.get(name) ?? -1
+    const getLastFailureMs = ({ name }: NodeFacts) => this.#inconclusiveAtMs.get(name) ?? -1
     return (covered.length > 0 ? covered : facts.nodes)
-      .toSorted((a, b) => lastFailureMs(a) - lastFailureMs(b) || distanceBits(a, address) - distanceBits(b, address))
+      .toSorted(
+        (a, b) =>
+          getLastFailureMs(a) - getLastFailureMs(b) || countDistanceBits(a, address) - countDistanceBits(b, address),
+      )
       .slice(0, maxNodes)
       .map(({ name }) => name)
   }
@@ -180,7 +183,7 @@ export class ConflictProbeCoordinator {
  * Returns how many bits follow the common prefix of `address` and the node's closest address. A node with a small
  * result is probably in the same subnet.
  */
-function distanceBits({ internalIPs }: NodeFacts, address: Ip): number {
+function countDistanceBits({ internalIPs }: NodeFacts, address: Ip): number {
   const own = internalIPs.filter((ip) => getIpFamily(ip) === getIpFamily(address))
   return Math.min(128, ...own.map((ip) => (ipToNumber(ip) ^ ipToNumber(address)).toString(2).length))
 }

@@ -112,7 +112,7 @@ function prepareDecision(state: AllocatorState, entry: ServiceActorEntry, contex
   state.deciding.begin(facts.key)
   exemptFromProbe(state, entry)
   sendReservations(state, context)
-  const hints = reservations.hintsFor(facts)
+  const hints = reservations.getHints(facts)
   return probes ? { ...hints, probing: probes.takeTimeout(facts.key) ? "timed-out" : "required" } : hints
 }
 
@@ -142,27 +142,27 @@ function startReconcile(
   )
   void reply.then((response) => {
     const outcome = response.ok ? response.value : undefined
-    const timedOut = !response.ok && response.error.kind === "timeout"
-    context.send(context.self, { kind: "reconciled", key, outcome, timedOut })
+    const hasTimedOut = !response.ok && response.error.kind === "timeout"
+    context.send(context.self, { kind: "reconciled", key, outcome, hasTimedOut })
   })
 }
 
 /** Records the result of a reconcile, and requeues the Service if necessary. */
 export function onReconciled(
   state: AllocatorState,
-  { key, outcome, timedOut }: Extract<AllocatorInternalMessage, { kind: "reconciled" }>,
+  { key, outcome, hasTimedOut }: Extract<AllocatorInternalMessage, { kind: "reconciled" }>,
   context: AllocatorContext,
 ): void {
   const { mode, mayHaveChanged } = state.running ?? { mode: "converge", mayHaveChanged: true }
   state.running = undefined
-  if (mode === "converge") state.deciding.end(key, resultOf(outcome))
+  if (mode === "converge") state.deciding.end(key, toWorkResult(outcome))
   const entry = state.services.get(key)
   if (entry === undefined) return
   if (outcome === undefined) {
     // The actor may have been granted or may have released an address before it crashed.
     invalidateExhaustedPools(state)
     if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
-    if (!timedOut) state.crashed.set(key, mode)
+    if (!hasTimedOut) state.crashed.set(key, mode)
     else if (mode === "adopt") state.adopting.add(key)
     else enqueueService(state, key)
     return
@@ -222,7 +222,7 @@ export function onServiceActorStarted(state: AllocatorState, key: ServiceKey): v
 }
 
 /** Maps a reconcile result to the `result` label of controller-runtime's metrics. */
-function resultOf(outcome: ServiceReconcileResult | undefined): WorkResult {
+function toWorkResult(outcome: ServiceReconcileResult | undefined): WorkResult {
   if (outcome === undefined) return "error"
   return outcome.kind === "retry" ? "requeue_after" : "success"
 }

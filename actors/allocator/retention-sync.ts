@@ -66,7 +66,7 @@ export class RetentionPersister {
     this.#isStale ||=
       this.#watchedVersion !== undefined && this.#watchedVersion !== (this.#stored?.resourceVersion ?? "")
     this.#watchedVersion = undefined
-    const delayMs = this.#delayMs()
+    const delayMs = this.#computeDelayMs()
     const dueMs = this.#context.environment.clock.monotonicMs() + delayMs
     if (dueMs >= this.#dueMs) return
     this.#dueMs = dueMs
@@ -88,7 +88,7 @@ export class RetentionPersister {
     if (!this.#isStale) await this.#write()
   }
 
-  #delayMs(): number {
+  #computeDelayMs(): number {
     if (this.#failures > 0) return Math.min(idleMs, 100 * 2 ** this.#failures)
     if (this.#isStale) return 0
     if (!this.#canWrite || this.#savedRevision === this.#table.revision) return idleMs

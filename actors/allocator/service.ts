@@ -145,7 +145,7 @@ async function adopt(
   const adopted = new Map<string, readonly Ip[]>()
   for (const [{ name }, addresses] of byPool.value) {
     const reply = await context.ask<PoolMessage, PoolReply>(
-      refOf(pools, name),
+      getPoolRef(pools, name),
       (replyTo) => ({ kind: "adopt", terms, addresses, replyTo }),
       requestTimeoutMs,
     )
@@ -175,35 +175,37 @@ async function decideAndApply(
 ): Promise<Reconciled> {
   const steps = reconcileAllocation(observed.effective, pools.definitions, hints)
   const exchanges: PoolRequestRecord[] = []
-  let now = state
+  let current = state
   let step = steps.next()
   while (step.done !== true) {
-    const cached = cachedResponse(state, step.value, pools)
-    const handled = cached ? { state: now, response: cached } : await sendRequest(now, step.value, pools, context)
+    const cached = findCachedResponse(state, step.value, pools)
+    const handled = cached
+      ? { state: current, response: cached }
+      : await sendRequest(current, step.value, pools, context)
     if (handled === undefined) {
-      now = { ...now, isCertain: false }
-      return [now, toResult("retry", now, undefined, mayHaveReleased(state, now))]
+      current = { ...current, isCertain: false }
+      return [current, toResult("retry", current, undefined, mayHaveReleased(state, current))]
     }
-    now = handled.state
+    current = handled.state
     exchanges.push({ request: step.value, response: handled.response })
     step = steps.next(handled.response)
   }
   const hasPendingWrite = applyVerdict(
-    now,
+    current,
     observed,
     step.value,
     { pools: pools.definitions, hints, exchanges },
-    overwriterOf(state, observed),
+    findOverwriter(state, observed),
     context,
   )
-  return [{ ...now, hasPendingWrite }, toResult("done", now, step.value, mayHaveReleased(state, now))]
+  return [{ ...current, hasPendingWrite }, toResult("done", current, step.value, mayHaveReleased(state, current))]
 }
 
 /**
  * Returns the cached refusal of an exhausted pool, if any. Skips the cache if this Service may just have released an
  * address in that pool.
  */
-const cachedResponse = (
+const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
   request: AllocationRequest,
   { exhausted }: PoolActorDirectory,
@@ -215,8 +217,8 @@ const cachedResponse = (
 /**
  * Returns true if a reconcile may have released an address. That is always so if the actor did not know its assignment.
  */
-const mayHaveReleased = (before: ServiceState, now: ServiceState): boolean =>
-  !before.isCertain || releasesAddress(before.assignment, now.assignment)
+const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
+  !before.isCertain || releasesAddress(before.assignment, current.assignment)
 
 /** Sends a request to a pool. Returns undefined if the pool is unavailable. */
 async function sendRequest(
@@ -228,7 +230,7 @@ async function sendRequest(
   if (request.kind === "release")
     return { state: replaceAssignment(state, undefined, pools, context), response: { ok: true, value: [] } }
   const reply = await context.ask<PoolMessage, PoolReply>(
-    refOf(pools, request.pool),
+    getPoolRef(pools, request.pool),
     (replyTo) => ({ kind: "request", request, replyTo }),
     requestTimeoutMs,
   )
@@ -257,7 +259,7 @@ function replaceAssignment(
 }
 
 /** Returns the field manager that replaced the assigned addresses in the status, or "" if a program removed them. */
-function overwriterOf({ assignment }: ServiceState, { facts, pendingWrite }: ObservedService): string | undefined {
+function findOverwriter({ assignment }: ServiceState, { facts, pendingWrite }: ObservedService): string | undefined {
   if (assignment === undefined || pendingWrite !== undefined || facts.type !== "LoadBalancer") return undefined
   if (facts.ingress.length === 0) return ""
   return getIngressIps(facts).join() === assignment.addresses.join() ? undefined : facts.foreignStatusWriter
@@ -281,7 +283,7 @@ function applyVerdict(
     const message = "removed loadbalancer from service, services will be reprocessed"
     context.log.info(message, { event: "serviceUpdated", service: key })
   }
-  const events = overwrittenBy ? [...decision.events, statusOverwritten(overwrittenBy)] : decision.events
+  const events = overwrittenBy ? [...decision.events, buildOverwrittenEvent(overwrittenBy)] : decision.events
   for (const event of decision.hasChanged ? events : []) {
     const whole = { key, uid: facts.uid, component: "metallb-controller", ...event }
     context.send(writer, { kind: "event", event: whole })
@@ -305,14 +307,14 @@ function applyVerdict(
   return desired !== undefined
 }
 
-const statusOverwritten = (manager: string) =>
+const buildOverwrittenEvent = (manager: string) =>
   ({
     type: "Warning",
     reason: "StatusOverwritten",
     message: `Another program (field manager ${quoteText(manager)}) overwrote status.loadBalancer. Disable it, or separate the two with spec.loadBalancerClass.`,
   }) as const
 
-function refOf({ refs }: PoolActorDirectory, name: string) {
+function getPoolRef({ refs }: PoolActorDirectory, name: string) {
   const found = refs.get(name)
   if (found === undefined) throw new Error(`a decision requested the unknown pool ${name}`)
   return found

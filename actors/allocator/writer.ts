@@ -71,11 +71,11 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
       case "settled": {
         const entry = entries.get(message.key)
         if (entry?.phase === "in-flight") entries.set(message.key, { ...withoutNext(entry), isSettled: true })
-        else forget(state, message.key, context)
+        else removeEntry(state, message.key, context)
         break
       }
       case "pending-write":
-        context.send(message.replyTo, latestPendingWrite(entries.get(message.key)))
+        context.send(message.replyTo, getLatestPendingWrite(entries.get(message.key)))
         break
       case "event":
         state.api.recordEvent(message.event)
@@ -120,11 +120,11 @@ function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredS
     return
   }
   const current = { ...entry, isSettled: false }
-  const stale = entry.basedOn.includes(service.resourceVersion)
-  if (stale && isSameStatus(entry.next?.desired ?? entry.desired, desired)) entries.set(service.key, current)
+  const isStale = entry.basedOn.includes(service.resourceVersion)
+  if (isStale && isSameStatus(entry.next?.desired ?? entry.desired, desired)) entries.set(service.key, current)
   else if (entry.phase === "in-flight") entries.set(service.key, { ...current, next: { service, desired } })
   // Keep the backoff: a write against the same version would fail again.
-  else if (stale && entry.phase === "delayed") entries.set(service.key, { ...current, service, desired })
+  else if (isStale && entry.phase === "delayed") entries.set(service.key, { ...current, service, desired })
   else makeReady(state, service.key, updateEntry(current, service, desired))
 }
 
@@ -135,7 +135,7 @@ const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entr
   resourceVersion: service.resourceVersion,
   basedOn: [service.resourceVersion],
   baseIngresses: [getIngressIps(service)],
-  written: false,
+  isWritten: false,
   phase: "ready",
   isSettled: false,
   failures: 0,
@@ -146,24 +146,24 @@ function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServic
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
   const { next: _next, ...rest } = entry
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
-  const baseIngresses = withAttempted(entry)
-  return { ...rest, service, desired, basedOn, baseIngresses, written: false, phase: "ready", isSettled: false }
+  const baseIngresses = listPossibleIngresses(entry)
+  return { ...rest, service, desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
 }
 
 /** Returns the latest desired status, which may be queued behind a write in flight. */
-function latestPendingWrite(entry: Entry | undefined): PendingWrite | undefined {
+function getLatestPendingWrite(entry: Entry | undefined): PendingWrite | undefined {
   if (entry?.next === undefined) return entry
   const { service, desired } = entry.next
   if (service.uid !== entry.uid) return createEntry(service, desired)
   const basedOn = [...new Set([...entry.basedOn, service.resourceVersion])]
-  return { uid: entry.uid, desired, written: false, basedOn, baseIngresses: withAttempted(entry) }
+  return { uid: entry.uid, desired, isWritten: false, basedOn, baseIngresses: listPossibleIngresses(entry) }
 }
 
 /**
  * Returns the ingress lists that the Service's status may have. They include the attempted one, because a write that
  * reported a failure may still have been applied.
  */
-const withAttempted = ({ baseIngresses, desired }: Entry) =>
+const listPossibleIngresses = ({ baseIngresses, desired }: Entry) =>
   [...baseIngresses, desired.ingress].slice(-maxBaseIngresses)
 
 const isSameStatus = (a: DesiredServiceStatus, b: DesiredServiceStatus) =>
@@ -179,7 +179,7 @@ function makeReady(state: WriterState, key: ServiceKey, entry: Entry): void {
   state.writing.add(key)
 }
 
-function forget(state: WriterState, key: ServiceKey, context: Context<Message>): void {
+function removeEntry(state: WriterState, key: ServiceKey, context: Context<Message>): void {
   state.entries.delete(key)
   state.ready.delete(key)
   state.writing.drop(key)
@@ -221,24 +221,24 @@ function onWriteCompleted(state: WriterState, key: ServiceKey, outcome: WriteOut
       outcome: outcome.kind,
     })
 
-  if (outcome.kind === "gone" && next === undefined) return forget(state, key, context)
-  if (entry.isSettled && next === undefined) return forget(state, key, context)
+  if (outcome.kind === "gone" && next === undefined) return removeEntry(state, key, context)
+  if (entry.isSettled && next === undefined) return removeEntry(state, key, context)
   const after: Entry =
     outcome.kind === "written"
-      ? { ...entry, phase: "written", written: true, resourceVersion: outcome.resourceVersion, failures: 0 }
+      ? { ...entry, phase: "written", isWritten: true, resourceVersion: outcome.resourceVersion, failures: 0 }
       : { ...entry, phase: "delayed", failures: entry.failures + 1 }
   if (next === undefined) state.entries.set(key, after)
   else {
-    const sameObject = next.service.uid === entry.uid
-    const follows = sameObject
+    const isSameObject = next.service.uid === entry.uid
+    const nextEntry = isSameObject
       ? updateEntry(after, next.service, next.desired)
       : createEntry(next.service, next.desired)
-    if (outcome.kind === "written" || !follows.basedOn.includes(entry.resourceVersion))
-      return makeReady(state, key, follows)
-    state.entries.set(key, { ...follows, phase: "delayed" })
+    if (outcome.kind === "written" || !nextEntry.basedOn.includes(entry.resourceVersion))
+      return makeReady(state, key, nextEntry)
+    state.entries.set(key, { ...nextEntry, phase: "delayed" })
   }
   if (outcome.kind === "written") return
-  const delayMs = jittered(Math.min(backoffMs.max, backoffMs.min * 2 ** entry.failures), context)
+  const delayMs = addJitter(Math.min(backoffMs.max, backoffMs.min * 2 ** entry.failures), context)
   const minDelayMs = outcome.kind === "failed" ? (outcome.retryAfterMs ?? 0) : 0
   context.timers.set(`retry ${key}`, Math.max(minDelayMs, delayMs), { kind: "retry", key })
 }
@@ -247,7 +247,7 @@ function onWriteCompleted(state: WriterState, key: ServiceKey, outcome: WriteOut
 const isSuccess = ({ kind }: WriteOutcome) => kind === "written" || kind === "gone"
 
 /** Returns a delay with a jitter of ±20%. */
-const jittered = (ms: number, context: Context<Message>) =>
+const addJitter = (ms: number, context: Context<Message>) =>
   ms * (0.8 + (0.4 * context.environment.random.u32()) / 2 ** 32)
 
 function withoutNext({ next: _next, ...entry }: Entry): Entry {

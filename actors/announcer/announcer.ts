@@ -30,7 +30,7 @@ import {
   withContestedAddresses,
   withMembership,
 } from "./members.ts"
-import { type AnnouncerState, initialAnnouncerState } from "./state.ts"
+import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
 import { takeoverClaimDelayMs } from "./sticky-claims.ts"
 import {
@@ -81,7 +81,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
     subscribeToLayer2(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
     context.timers.every("check-versions", versionCheckIntervalMs, { kind: "check-versions" })
-    return initialAnnouncerState(config, context)
+    return createAnnouncerState(config, context)
   },
   receive(state, message, context) {
     const before = { ...state }
@@ -93,8 +93,8 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
 
 /** Recomputes and publishes derived state after a message. A part of the state that changed has a new identity. */
 function propagateChanges(before: AnnouncerState, state: AnnouncerState, context: Context<AnnouncerMessage>): void {
-  const isChanged = !isSame(before, state)
-  if (isChanged) {
+  const hasChanged = !isSame(before, state)
+  if (hasChanged) {
     refreshClusterView(state, context)
     joinWhenReady(state, context)
     if (!isSame(getPublishInputs(before), getPublishInputs(state))) {
@@ -104,7 +104,7 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
     }
   }
   if (state.drain.waitingFor?.size === 0) publishDrainState(state, context)
-  else if (!isChanged) return
+  else if (!hasChanged) return
   publishNodeMeta(state, context)
   publishNetworkState(state, context)
 }
@@ -125,7 +125,7 @@ function onEndpoints(
   const { facts, view } = state
   const { service } = facts.records.get(key) ?? {}
   const mayWait =
-    facts.synced && view?.hasFailoverRanks === true && service !== undefined && hasLocalTrafficPolicy(service)
+    facts.isSynced && view?.hasFailoverRanks === true && service !== undefined && hasLocalTrafficPolicy(service)
   const before = { counted: facts.endpoints.get(key), stabilizing: facts.stabilizing.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
   const { counted, stabilizing } = mayWait
@@ -159,7 +159,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     case "configuration":
       facts.updates++
       state.configuration = withConfigurationResources(state.configuration, message.facts)
-      if (facts.synced) configure(state, context)
+      if (facts.isSynced) configure(state, context)
       return
     case "speaker-pods":
       return onSpeakerPods(
@@ -210,7 +210,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       for (const topic of publishTopics) resendDesiredState(state, topic, "versionCheck", context)
       return
     case "reports-started":
-      if (state.neighbours !== undefined) context.send(config.reports, state.neighbours)
+      if (state.networkState !== undefined) context.send(config.reports, state.networkState)
       return resendDesiredState(state, "services", "fullUpdate", context)
     case "last-valid": {
       const { configuration } = state
@@ -237,14 +237,14 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (state.configuration.refusedFor !== undefined) configure(state, context)
       return
     case "drain":
-      if (message.drained === drain.drained) return
+      if (message.drained === drain.isDrained) return
       context.log.info(message.drained ? "draining: this node hands over its addresses" : "drain ended", {
         event: message.drained ? "drain" : "undrain",
         node: config.nodeName,
       })
       state.drain = {
         ...drain,
-        drained: message.drained,
+        isDrained: message.drained,
         waitingFor: listServicesToDecide(facts.records, canDecide(state)),
       }
       return
@@ -255,8 +255,8 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       )
     case "leave": {
       const { replyTo } = message
-      const waitingFor = drain.leaving ? drain.waitingFor : listServicesToDecide(facts.records, canDecide(state))
-      state.drain = { ...drain, leaving: true, replyTo, waitingFor: waitingFor ?? new Set() }
+      const waitingFor = drain.isLeaving ? drain.waitingFor : listServicesToDecide(facts.records, canDecide(state))
+      state.drain = { ...drain, isLeaving: true, replyTo, waitingFor: waitingFor ?? new Set() }
       return
     }
     case "get-service-details":
@@ -268,7 +268,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
   }
 }
 
-const canDecide = ({ facts, view }: AnnouncerState): boolean => facts.synced && view !== undefined
+const canDecide = ({ facts, view }: AnnouncerState): boolean => facts.isSynced && view !== undefined
 
 /** Handles the end of the initial list, and removes the objects that it did not contain. */
 function onSynced(
@@ -301,10 +301,10 @@ function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): v
   if (verdict.kind === "accepted") context.send(config.stateHolder, verdict)
   const { reported: condition } = next
   if (condition === undefined) return
-  const isChanged = condition !== configuration.reported
-  if (config.history !== undefined && (isChanged || verdict.kind === "accepted"))
+  const hasChanged = condition !== configuration.reported
+  if (config.history !== undefined && (hasChanged || verdict.kind === "accepted"))
     context.send(config.history, { kind: "configuration-checked", atMs: context.environment.clock.wallMs(), condition })
-  if (!isChanged) return
+  if (!hasChanged) return
   config.api.reportConfiguration({ component: "speaker", nodeName, condition })
 }
 
@@ -368,8 +368,8 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
   const { config, members, witness } = state
   if (config.witness === undefined || witness.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
-  const by = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = withWitnessYields(witness, by, nowMs)
+  const yieldInput = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
+  const { next, dueMs } = withWitnessYields(witness, yieldInput, nowMs)
   state.witness = next
   for (const text of next.yielded.symmetricDifference(witness.yielded)) {
     const ip = parseIp(text)

@@ -31,7 +31,7 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): BgpNod
         isEmptyOrMatchesAny(peer.nodeSelectors, labels),
     )
   /** A cache of the advertising nodes. Services with the same pool and the same advertisements share an entry. */
-  const known = new Map<string, ReadonlySet<string>>()
+  const cache = new Map<string, ReadonlySet<string>>()
   return (service, endpoints, poolName) => {
     const advertisements = poolName
       .split(",")
@@ -39,11 +39,13 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): BgpNod
       .filter(({ serviceSelectors }) => isEmptyOrMatchesAny(serviceSelectors, service.labels))
     const key = [poolName, ...advertisements.map(({ name }) => name)].join(" ")
     const announcing =
-      known.get(key) ??
+      cache.get(key) ??
       new Set(
-        eligible.flatMap((node) => (advertisements.some((one) => advertisesToPeer(node, one)) ? [node.name] : [])),
+        eligible.flatMap((node) =>
+          advertisements.some((advertisement) => advertisesToPeer(node, advertisement)) ? [node.name] : [],
+        ),
       )
-    known.set(key, announcing)
+    cache.set(key, announcing)
     if (!hasLocalTrafficPolicy(service)) return announcing.size
     const ready =
       view.mixedRing === true

@@ -19,7 +19,7 @@ export interface SpeakerConfiguration {
   /** The active configuration. */
   readonly snapshot: ConfigurationSnapshot | undefined
   /** True if the newest custom resources were rejected. */
-  readonly stale: boolean
+  readonly isStale: boolean
   readonly errors: readonly string[]
   /** The announced Service that would lose its pool under the newest resources. */
   readonly refusedFor: ServiceKey | undefined
@@ -31,11 +31,11 @@ export interface SpeakerConfiguration {
   readonly meter: WorkQueueMeter
 }
 
-export const initialConfiguration = (nowMs: () => number): SpeakerConfiguration => ({
+export const createSpeakerConfiguration = (nowMs: () => number): SpeakerConfiguration => ({
   facts: undefined,
   peerNames: new Set(),
   snapshot: undefined,
-  stale: false,
+  isStale: false,
   errors: [],
   refusedFor: undefined,
   reported: undefined,
@@ -110,20 +110,20 @@ export function withConfigurationResources(
 export function applyConfigurationResources(
   configuration: SpeakerConfiguration,
   facts: ConfigurationFacts,
-  at: { readonly nodeName: string; readonly mode?: BgpMode },
+  options: { readonly nodeName: string; readonly mode?: BgpMode },
   announcements: Announcements,
 ): { readonly next: SpeakerConfiguration; readonly verdict: ConfigurationVerdict } {
   const { snapshot, reported, refusedFor, meter } = configuration
   meter.begin("configuration")
-  const verdict = decideConfiguration(facts, at, snapshot, announcements)
+  const verdict = decideConfiguration(facts, options, snapshot, announcements)
   meter.end("configuration", verdict.kind === "refused" ? "error" : "success")
   const refused = verdict.kind === "refused" ? verdict.service : undefined
   const condition = toConfigurationCondition(verdict)
   const next: SpeakerConfiguration = {
     ...configuration,
     snapshot: verdict.kind === "accepted" ? verdict.snapshot : snapshot,
-    stale: verdict.kind === "invalid" || verdict.kind === "refused",
-    errors: errorTextsOf(verdict),
+    isStale: verdict.kind === "invalid" || verdict.kind === "refused",
+    errors: listErrorTexts(verdict),
     refusedFor: refused,
     updateErrors: configuration.updateErrors + (refused === undefined || refused === refusedFor ? 0 : 1),
     reported: isDeepStrictEqual(condition, reported) ? reported : condition,
@@ -131,7 +131,7 @@ export function applyConfigurationResources(
   return { next, verdict }
 }
 
-function errorTextsOf(verdict: ConfigurationVerdict): readonly string[] {
+function listErrorTexts(verdict: ConfigurationVerdict): readonly string[] {
   if (verdict.kind === "invalid") return verdict.errors.map(formatConfigurationError)
   return verdict.kind === "refused" ? [describeRejectedConfiguration(verdict.service)] : []
 }
@@ -150,7 +150,7 @@ export function logConfigurationVerdict(
     case "unchanged":
       return log.debug("configuration did not change, ignoring")
     case "invalid": {
-      const errors = errorTextsOf(verdict)
+      const errors = listErrorTexts(verdict)
       return log.error("failed to parse the configuration", { error: errors[0], errors })
     }
     case "refused":

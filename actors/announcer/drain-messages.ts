@@ -5,7 +5,7 @@ import type { IneligibleReason } from "../../decisions/announcement/node-eligibi
 export interface ShutdownPlan {
   readonly kind: "prepared"
   /** The number of Services that another node takes over. */
-  readonly followed: number
+  readonly handOverCount: number
   /** Layer 2 Services that no other node can announce. */
   readonly withoutSuccessor: readonly ServiceKey[]
 }

@@ -19,18 +19,20 @@ export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersSta
   const { config, drain, view, facts } = state
   const node = config.nodeName
   // The view lists speakers without drain support only during a drain, so a prediction has to look them up here.
-  const drains = findDrainedNodes({ ...drain, drained: true }, state.members, node)
+  const drains = findDrainedNodes({ ...drain, isDrained: true }, state.members, node)
   const services =
     view === undefined
       ? []
-      : [...facts.records.values()].flatMap((record) => statusesOf(state, record, view, { ...view, ...drains }, nowMs))
+      : [...facts.records.values()].flatMap((record) =>
+          listDrainedServices(state, record, view, { ...view, ...drains }, nowMs),
+        )
   const routes = Object.fromEntries(
     sessions.flatMap(({ name, prefixesSent }) => (prefixesSent > 0 ? [[name, prefixesSent]] : [])),
   )
   const isEmpty = !services.some(({ state }) => state === "announced" || state === "handing-over")
   return omitUndefined({
     node,
-    command: drain.drained,
+    command: drain.isDrained,
     ineligibleReason: view && findIneligibleReason(view, node),
     services: services.sort((a, b) => (`${a.service} ${a.protocol}` < `${b.service} ${b.protocol}` ? -1 : 1)),
     routes,
@@ -38,27 +40,28 @@ export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersSta
   })
 }
 
-function statusesOf(
+function listDrainedServices(
   state: AnnouncerState,
   record: ServiceRecord,
   view: ClusterView,
-  drained: ClusterView,
+  drainedView: ClusterView,
   nowMs: number,
 ): DrainedService[] {
   const { decided, service, shared } = record
   if (decided === undefined || service === undefined) return []
   const { facts, drain, layer2 } = state
   const endpoints = facts.endpoints.get(service.key)
-  const scope = { shared, shortlist: drained.withoutDrainSupport === undefined ? decided.shortlist : undefined }
+  const scope = { shared, shortlist: drainedView.withoutDrainSupport === undefined ? decided.shortlist : undefined }
   const { decision: now } = decideService(service, endpoints, view, scope)
-  const { decision: then } = decideService(service, endpoints, drained, scope)
-  if (now.kind !== "considered" || then.kind !== "considered") return []
+  const { decision: afterDrain } = decideService(service, endpoints, drainedView, scope)
+  if (now.kind !== "considered" || afterDrain.kind !== "considered") return []
   const current = { service, announcement: decided.announcement, now }
   const wasOwn = (ip: Ip) => layer2.table.entries.get(ip)?.role === "handing-over" || drain.handingOver.has(ip)
   const isHandedOver = (ip: string) => !isHandingOver(drain, layer2, ip, nowMs)
-  return [layer2Status(current, then, view, wasOwn, isHandedOver), bgpStatus(facts, current, view)].filter(
-    (status) => status !== undefined,
-  )
+  return [
+    buildLayer2Status(current, afterDrain, view, wasOwn, isHandedOver),
+    buildBgpStatus(facts, current, view),
+  ].filter((status) => status !== undefined)
 }
 
 type Considered = Extract<ServiceDecision, { kind: "considered" }>
@@ -69,9 +72,9 @@ interface CurrentDecision {
   readonly now: Considered
 }
 
-function layer2Status(
+function buildLayer2Status(
   { service, announcement, now }: CurrentDecision,
-  then: Considered,
+  afterDrain: Considered,
   view: ClusterView,
   wasOwn: (ip: Ip) => boolean,
   isHandedOver: (ip: string) => boolean,
@@ -81,7 +84,7 @@ function layer2Status(
   const isAnnouncedLocally = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
   const isDrained = findIneligibleReason(view, nodeName) !== undefined
-  const leader = then.layer2.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
+  const leader = afterDrain.layer2.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
   const to = leader === nodeName ? undefined : leader
   const wasAnnouncedLocally = ips.some(wasOwn) && (isDrained || !isDone)
   const isUnannounced = to === undefined && !isAnnouncedLocally && isExcludedOnlyByDrain(now.layer2, nodeName)
@@ -98,16 +101,16 @@ function layer2Status(
   })
 }
 
-function bgpStatus(
+function buildBgpStatus(
   { endpoints }: AnnouncerFacts,
   { service, announcement, now }: CurrentDecision,
   view: ClusterView,
 ): DrainedService | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
-  const dropped = now.bgp.reasons.some(
+  const isWithdrawnByDrain = now.bgp.reasons.some(
     (reason) => reason.rule === "node-ineligible" && isReasonIgnoredByMetallb(reason.reason),
   )
-  if (!isAnnouncedLocally && !dropped) return undefined
+  if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
   const pool = findServicePool(now.ips, view.snapshot, service.labels)
   const { speakers, nodes, nodeName } = view
   const others = [...(speakers === "off" || speakers === "unknown" ? nodes.keys() : speakers)]

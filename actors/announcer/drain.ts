@@ -21,11 +21,11 @@ import type { DecisionResult } from "./service.ts"
  */
 export interface DrainState {
   /** True if `troupe drain` drained this node. */
-  readonly drained: boolean
+  readonly isDrained: boolean
   /** True once this node's gossip metadata shows the drain. */
   readonly isPublished: boolean
   /** True while the speaker shuts down. */
-  readonly leaving: boolean
+  readonly isLeaving: boolean
   /** The Services to decide before the drain is published. Undefined once it is published. */
   readonly waitingFor: Set<ServiceKey> | undefined
   /** The actor that waits for the `ShutdownPlan`, if any. */
@@ -37,10 +37,10 @@ export interface DrainState {
 }
 
 /** Creates the drain state. Its collections and counters are mutated in place, because a drain may move 10,000 addresses. */
-export const initialDrainState = (): DrainState => ({
-  drained: false,
+export const createDrainState = (): DrainState => ({
+  isDrained: false,
   isPublished: false,
-  leaving: false,
+  isLeaving: false,
   waitingFor: undefined,
   replyTo: undefined,
   handingOver: new Map(),
@@ -53,23 +53,24 @@ export const listServicesToDecide = (records: ServiceRecords, canDecide: boolean
 
 /** Stops waiting for a Service if its decision already reflects the drain. */
 export function recordDrainDecision(
-  { waitingFor, leaving, drained }: DrainState,
-  { key, on: { view } }: DecisionResult,
+  { waitingFor, isLeaving, isDrained }: DrainState,
+  { key, input: { view } }: DecisionResult,
 ): void {
-  const isNew = (view.leaving === true) === leaving && (view.drained?.has(view.nodeName) === true) === drained
-  if (isNew) waitingFor?.delete(key)
+  const reflectsDrain =
+    (view.leaving === true) === isLeaving && (view.drained?.has(view.nodeName) === true) === isDrained
+  if (reflectsDrain) waitingFor?.delete(key)
 }
 
 /** Summarizes which Services other nodes take over at shutdown. */
 export function planShutdown(records: ServiceRecords, { table }: Layer2TableState): ShutdownPlan {
-  let followed = 0
+  let handOverCount = 0
   const withoutSuccessor: ServiceKey[] = []
   for (const [key, { decided }] of records) {
     if (decided?.isStopping !== true) continue
     if (!decided.canHandOver) withoutSuccessor.push(key)
-    else if (decided.ips.some((ip) => table.entries.get(ip)?.role === "handing-over")) followed++
+    else if (decided.ips.some((ip) => table.entries.get(ip)?.role === "handing-over")) handOverCount++
   }
-  return { kind: "prepared", followed, withoutSuccessor: withoutSuccessor.sort() }
+  return { kind: "prepared", handOverCount, withoutSuccessor: withoutSuccessor.sort() }
 }
 
 /**
@@ -110,11 +111,11 @@ export const isHandingOver = (
 
 /** Returns the nodes that are drained by command, and the live speakers that do not support drains, such as MetalLB's. */
 export function findDrainedNodes(
-  { drained: own }: DrainState,
+  { isDrained }: DrainState,
   { byName }: KnownMembers,
   nodeName: string,
 ): Pick<ClusterView, "drained" | "withoutDrainSupport"> {
-  const drained = new Set<string>(own ? [nodeName] : [])
+  const drained = new Set<string>(isDrained ? [nodeName] : [])
   const withoutDrainSupport = new Set<string>()
   for (const { name, state, nodeMeta } of byName.values()) {
     if (name === nodeName || (state !== "alive" && state !== "suspect")) continue

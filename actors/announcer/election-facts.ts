@@ -44,8 +44,8 @@ export function collectElectionFacts(
 ): ElectionFacts | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, NodeMeta>()
-  for (const { name, state: is, nodeMeta } of members.byName.values()) {
-    const isAlive = is === "alive" || is === "suspect"
+  for (const { name, state, nodeMeta } of members.byName.values()) {
+    const isAlive = state === "alive" || state === "suspect"
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
     if (!isAlive || (nodeMeta !== undefined && nodeMeta.version >= minPoliciesMetaVersion)) continue
     const problem = nodeMeta === undefined ? "is not a Troupe speaker" : "does not support election policies"
@@ -56,8 +56,10 @@ export function collectElectionFacts(
   return { kind: "off", reason: `fast fail-over is off (${liveness?.off ?? "not configured"})` }
 }
 
-const usesPolicy = ({ pools }: ConfigurationSnapshot, which: (policy: string) => boolean): boolean =>
-  pools.values().some(({ l2Advertisements }) => l2Advertisements.some(({ election }) => election?.some(which) === true))
+const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) => boolean): boolean =>
+  pools
+    .values()
+    .some(({ l2Advertisements }) => l2Advertisements.some(({ election }) => election?.some(matches) === true))
 
 /**
  * Redistributes the addresses with the policy `spread` if they or their nodes changed. An unchanged result keeps its
@@ -69,7 +71,7 @@ export function updateSpreadAssignment(
   view: ClusterView,
 ): SpreadPolicyState {
   if (view.election?.kind !== "on") return before
-  const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? entriesOf(facts, view) : []
+  const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(facts, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
   const spread = distributeAddresses(entries)
   return { entries, spread: isDeepStrictEqual(spread, before.spread) ? before.spread : spread }
@@ -79,10 +81,10 @@ export function updateSpreadAssignment(
  * Returns the input of the policy `spread`: one entry per address, sorted. For a shared address, the first Service
  * counts.
  */
-function entriesOf({ records, endpoints }: AnnouncerFacts, view: ClusterView): readonly SpreadPolicyAddress[] {
+function listSpreadEntries({ records, endpoints }: AnnouncerFacts, view: ClusterView): readonly SpreadPolicyAddress[] {
   const byIp = new Map<string, SpreadPolicyAddress>()
   for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    const entry = service && spreadEntry(service, endpoints.get(key), view, shared)
+    const entry = service && buildSpreadEntry(service, endpoints.get(key), view, shared)
     if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)
   }
   return [...byIp.values()].sort((a, b) => (a.ip < b.ip ? -1 : 1))
@@ -92,7 +94,7 @@ function entriesOf({ records, endpoints }: AnnouncerFacts, view: ClusterView): r
  * Returns a Service's input for the policy `spread`, or undefined if it uses another policy. Endpoints matter only with
  * `externalTrafficPolicy: Local`.
  */
-function spreadEntry(
+function buildSpreadEntry(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
@@ -104,17 +106,17 @@ function spreadEntry(
   const { ips, pool } = found
   const advertisements = selectAdvertisements(service, pool.l2Advertisements)
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
-  if (context.policies?.spread !== true) return undefined
+  if (context.policies?.isSpread !== true) return undefined
   const nodes = listConsideredNodes(view, speakers)
   // Preferences come first: addresses are distributed over the nodes with the highest score.
-  const preferred = (among: readonly string[]): readonly string[] => {
+  const selectPreferred = (among: readonly string[]): readonly string[] => {
     const scores = among.map((node) => computePreferenceScore(node, advertisements))
     const maxScore = Math.max(...scores)
     return among.filter((_, i) => scores[i] === maxScore)
   }
   return {
     ip: context.ips[0],
-    fit: preferred(nodes.filter((node) => findMetallbExclusion(node, context) === undefined)),
-    candidates: preferred(nodes.filter((node) => findExclusion(node, context, speakers) === undefined)),
+    fit: selectPreferred(nodes.filter((node) => findMetallbExclusion(node, context) === undefined)),
+    candidates: selectPreferred(nodes.filter((node) => findExclusion(node, context, speakers) === undefined)),
   }
 }

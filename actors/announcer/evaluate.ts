@@ -21,7 +21,7 @@ import type { AnnouncerMessage } from "./wiring.ts"
 
 /** Builds the facts for the decisions on all Services, from all parts of the state. */
 function buildView(state: AnnouncerState): ClusterView | undefined {
-  const { config, configuration, facts, members, layer2, drain, spreading } = state
+  const { config, configuration, facts, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
@@ -42,27 +42,27 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
             member.nodeMeta === undefined &&
             toSegmentMemberState(member) === "alive",
         ) || undefined,
-    nodesWithoutPeer: nodesWithoutPeer(state),
-    interfaces: layer2.report && namedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
-    masters: namedPorts(snapshot, layer2.report?.masters),
+    nodesWithoutPeer: findNodesWithoutPeer(state),
+    interfaces: layer2.report && listNamedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
+    masters: findNamedPorts(snapshot, layer2.report?.masters),
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     hasFailoverRanks: decideLiveness(config, members) === "on" || undefined,
-    election: collectElectionFacts(config, snapshot, members, spreading),
+    election: collectElectionFacts(config, snapshot, members, spreadPolicy),
     downLinks: decideLiveness(config, members) === "on" ? collectDownLinks(members) : undefined,
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
-    leaving: drain.leaving || undefined,
+    leaving: drain.isLeaving || undefined,
   })
 }
 
-function namedPorts(snapshot: ConfigurationSnapshot, masters: ClusterView["masters"]): ClusterView["masters"] {
+function findNamedPorts(snapshot: ConfigurationSnapshot, masters: ClusterView["masters"]): ClusterView["masters"] {
   if (masters === undefined) return undefined
-  const names = namedInterfaces(snapshot).intersection(masters)
+  const names = listNamedInterfaces(snapshot).intersection(masters)
   return names.size === 0 ? undefined : new Map(masters.entries().filter(([name]) => names.has(name)))
 }
 
-const namedInterfaces = ({ pools }: ConfigurationSnapshot): ReadonlySet<string> =>
+const listNamedInterfaces = ({ pools }: ConfigurationSnapshot): ReadonlySet<string> =>
   new Set(
     pools
       .values()
@@ -75,7 +75,7 @@ const namedInterfaces = ({ pools }: ConfigurationSnapshot): ReadonlySet<string> 
  * Returns the nodes that no BGPPeer selects, or undefined if there is no BGPPeer or one has no selector. Reads the
  * resources, because the snapshot has only the BGPPeers of this node.
  */
-function nodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet<string> | undefined {
+function findNodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet<string> | undefined {
   const selectors = configuration.facts?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
   if (selectors.length === 0 || selectors.some((selector) => selector.length === 0)) return undefined
   const all = selectors.flat()
@@ -158,7 +158,7 @@ function queue({ pending }: AnnouncerState, key: ServiceKey): void {
 
 /** Schedules an evaluation behind the queued messages. Returns false if nothing can be decided yet. */
 function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
-  if (!facts.synced || view === undefined) return false
+  if (!facts.isSynced || view === undefined) return false
   if (!pending.isEvaluating) context.send(context.self, { kind: "evaluate-due" })
   pending.isEvaluating = true
   return true
@@ -171,7 +171,7 @@ export function evaluateQueuedServices(state: AnnouncerState, context: Context<A
   renewSharing(state)
   renewSpread(state)
   let requestCount = 0
-  for (const key of takeSetValues(pending.due)) if (evaluate(state, key, context)) requestCount++
+  for (const key of takeSetValues(pending.due)) if (requestDecision(state, key, context)) requestCount++
   return requestCount > 0
 }
 
@@ -179,10 +179,10 @@ export function evaluateQueuedServices(state: AnnouncerState, context: Context<A
 function renewSharing(state: AnnouncerState): void {
   const { facts, pending, view } = state
   if (view === undefined) return
-  const addressesOf = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
-  const servicesOn = (ip: Ip) => facts.byAddress.get(ip).filter((key) => addressesOf(key).includes(ip))
+  const getAddresses = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
+  const getServices = (ip: Ip) => facts.byAddress.get(ip).filter((key) => getAddresses(key).includes(ip))
   for (const ip of takeSetValues(pending.sharing)) {
-    const group = [...findSharingServices([ip], servicesOn, addressesOf)].flatMap((key) => {
+    const group = [...findSharingServices([ip], getServices, getAddresses)].flatMap((key) => {
       const record = facts.records.get(key)
       return record?.service === undefined
         ? []
@@ -198,26 +198,26 @@ function renewSharing(state: AnnouncerState): void {
 
 /** Updates the distribution for the policy `spread`, once per batch. */
 function renewSpread(state: AnnouncerState): void {
-  const { view, spreading, facts } = state
+  const { view, spreadPolicy, facts } = state
   if (view?.election?.kind !== "on") return
-  state.spreading = updateSpreadAssignment(spreading, facts, view)
-  const { spread } = state.spreading
-  if (spread === spreading.spread) return
+  state.spreadPolicy = updateSpreadAssignment(spreadPolicy, facts, view)
+  const { spread } = state.spreadPolicy
+  if (spread === spreadPolicy.spread) return
   state.view = { ...view, election: { ...view.election, spread } }
   queueAffected(state, view, state.view)
 }
 
 /** Requests one decision. Returns false if the actor has not started; its start queues the Service again. */
-function evaluate(
+function requestDecision(
   { facts, view, pending }: AnnouncerState,
   key: ServiceKey,
   context: Context<AnnouncerMessage>,
 ): boolean {
   const record = facts.records.get(key)
-  if (record === undefined || record.starts === 0 || !facts.synced || view === undefined) return false
+  if (record === undefined || record.starts === 0 || !facts.isSynced || view === undefined) return false
   pending.deciding.begin(key)
   record.requested = buildDecisionInput(facts, key, record, view)
-  context.send(record.actor, { kind: "evaluate", on: record.requested, announcement: record.decided?.announcement })
+  context.send(record.actor, { kind: "evaluate", input: record.requested, announcement: record.decided?.announcement })
   return true
 }
 
@@ -269,17 +269,17 @@ export function onServiceDecided(
   message: DecisionResult,
   context: Context<AnnouncerMessage>,
 ): void {
-  const { key, outcome, on: inputs } = message
+  const { key, outcome, input: inputs } = message
   const { announcement } = outcome
   const { records } = facts
   pending.deciding.end(key, "success")
   const record = records.get(key)
   if (record === undefined) return
   if (record.requested === inputs) record.requested = undefined
-  for (const one of [record.decided, outcome]) {
-    for (const ip of one?.ips ?? []) pending.addresses.add(ip)
+  for (const decided of [record.decided, outcome]) {
+    for (const ip of decided?.ips ?? []) pending.addresses.add(ip)
     if (announcement !== record.decided?.announcement)
-      for (const prefix of listAdvertisedPrefixes(one)) pending.prefixes.add(prefix)
+      for (const prefix of listAdvertisedPrefixes(decided)) pending.prefixes.add(prefix)
   }
   pending.reports.add(key)
   pending.isDirty = true

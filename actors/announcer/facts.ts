@@ -30,7 +30,7 @@ export interface AnnouncerFacts {
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
   /** True once the initial list from the API server is complete. */
-  readonly synced: boolean
+  readonly isSynced: boolean
   /** The last reported state of the connection to the API server. */
   readonly connection: Omit<ApiMessage & { kind: "connection" }, "kind"> | undefined
   /** The number of changes to Services, endpoints, nodes and the configuration. Mutated in place. */
@@ -54,7 +54,7 @@ export interface ServiceRecord {
   shared: SharedAddress | undefined
 }
 
-export const initialAnnouncerFacts = (): AnnouncerFacts => ({
+export const createAnnouncerFacts = (): AnnouncerFacts => ({
   records: new Map(),
   byAddress: new NameIndex(),
   byPrefix: new NameIndex(),
@@ -62,7 +62,7 @@ export const initialAnnouncerFacts = (): AnnouncerFacts => ({
   stabilizing: new Map(),
   listedEndpoints: new Set(),
   nodes: new Map(),
-  synced: false,
+  isSynced: false,
   connection: undefined,
   updates: 0,
 })
@@ -97,7 +97,7 @@ export function pruneDeletedObjects(facts: AnnouncerFacts, received: ApiMessage 
   for (const known of [endpoints, stabilizing])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
   const nodes = new Map(facts.nodes.entries().filter(([name]) => received.nodes.has(name)))
-  return { ...facts, nodes, synced: true }
+  return { ...facts, nodes, isSynced: true }
 }
 
 /** Changes a record and keeps the indexes up to date. */
@@ -107,10 +107,10 @@ export function updateServiceRecord(
   record: ServiceRecord,
   change: Partial<Pick<ServiceRecord, "service" | "ips" | "decided">>,
 ): void {
-  const addresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
-  const [oldAddresses, oldPrefixes] = [addresses(), listAdvertisedPrefixes(record.decided)]
+  const listAddresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
+  const [oldAddresses, oldPrefixes] = [listAddresses(), listAdvertisedPrefixes(record.decided)]
   Object.assign(record, change)
-  byAddress.update(key, oldAddresses, addresses())
+  byAddress.update(key, oldAddresses, listAddresses())
   byPrefix.update(key, oldPrefixes, listAdvertisedPrefixes(record.decided))
 }
 

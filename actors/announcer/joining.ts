@@ -6,7 +6,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
 /** The state that determines whether this node has joined the gossip ring. */
 interface JoinState {
   readonly config: Pick<AnnouncerConfig, "gossip">
-  readonly facts: Pick<AnnouncerFacts, "synced" | "connection">
+  readonly facts: Pick<AnnouncerFacts, "isSynced" | "connection">
   readonly configuration: Pick<SpeakerConfiguration, "snapshot">
   readonly members: Pick<KnownMembers, "speakerAddresses" | "membership">
 }
@@ -20,7 +20,7 @@ const maxNamed = 5
 export function describeJoinBlocker({ config, facts, configuration, members }: JoinState): string | undefined {
   const { speakerAddresses, membership } = members
   if (config.gossip === undefined) return undefined
-  if (!facts.synced || speakerAddresses === undefined) {
+  if (!facts.isSynced || speakerAddresses === undefined) {
     const { connected = true, reason } = facts.connection ?? {}
     return connected ? "the initial list from the API server" : `the API server: ${reason}`
   }

@@ -30,7 +30,7 @@ export interface Layer2TableState {
   readonly yielded: Map<Ip, number>
 }
 
-export const initialLayer2TableState = (table: Layer2TableState["table"]): Layer2TableState => ({
+export const createLayer2TableState = (table: Layer2TableState["table"]): Layer2TableState => ({
   table,
   isWaiting: false,
   report: undefined,
@@ -46,12 +46,12 @@ const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
 
 /** Stores a report of the layer 2 thread, and drops the expired take-overs and yields. */
 export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report, nowMs: number): Layer2TableState {
-  const recent = (noted: ReadonlyMap<Ip, number>) => new Map([...noted].filter(([, atMs]) => isRecent(atMs, nowMs)))
+  const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
     report: mergeFrameReports(layer2.report, report),
-    taken: recent(layer2.taken),
-    yielded: recent(layer2.yielded),
+    taken: keepRecent(layer2.taken),
+    yielded: keepRecent(layer2.yielded),
   }
 }
 

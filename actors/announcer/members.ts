@@ -16,7 +16,7 @@ export interface KnownMembers {
   /** The last known state of each member. A dead member is kept while its Node exists. */
   readonly byName: ReadonlyMap<string, Member>
   /** The time of the last push/pull request, by member. */
-  readonly compared: ReadonlyMap<string, number>
+  readonly lastSyncMs: ReadonlyMap<string, number>
 }
 
 /**
@@ -38,7 +38,7 @@ export const initialMembers: KnownMembers = {
   joined: undefined,
   membership: initialMembership,
   byName: new Map(),
-  compared: new Map(),
+  lastSyncMs: new Map(),
 }
 
 /** Restarts the start-up wait after a restart of the gossip thread. */
@@ -61,14 +61,14 @@ export function receiveMembers(
 /** Ends the start-up wait and uses the current member list. */
 export function acceptMembers({ speakers, received }: GossipMembership): GossipMembership {
   if (received === undefined) return { speakers, settled: false }
-  return { speakers: alive(received), received, settled: true }
+  return { speakers: listLiveNames(received), received, settled: true }
 }
 
 /**
  * Returns the names of the alive and suspect members. As in MetalLB, a suspect stays a candidate until it is declared
  * dead, because all speakers must agree on the candidates.
  */
-const alive = (members: readonly Member[]): ReadonlySet<string> =>
+const listLiveNames = (members: readonly Member[]): ReadonlySet<string> =>
   new Set(members.filter(({ state }) => state === "alive" || state === "suspect").map(({ name }) => name))
 
 /** Returns true if gossip lists every expected speaker, alive or dead. */
@@ -100,10 +100,10 @@ export function withContestedAddresses(
 ): { readonly next: KnownMembers; readonly syncWith: string | undefined } {
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
-  const compared = new Map([...members.compared].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
+  const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
   // Send one push/pull request per member, however many addresses it contests.
-  if (compared.has(by)) return { next: members, syncWith: undefined }
-  return { next: { ...members, compared: compared.set(by, nowMs) }, syncWith: by }
+  if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
+  return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
 }
 
 /** Maps a gossip state to alive, left or dead. A suspect counts as alive. */
@@ -131,8 +131,8 @@ export function decideLiveness(
   if (config.gossip === undefined) return { off: "gossip is disabled" }
   if (!config.livenessConfig.liveness) return { off: "disabled on this speaker" }
   if (byName.size === 0) return { off: "gossip is starting" }
-  const takesPart = ({ nodeMeta }: Member) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
-  const other = byName.values().find((member) => toSegmentMemberState(member) === "alive" && !takesPart(member))
+  const sendsHeartbeats = ({ nodeMeta }: Member) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
+  const other = byName.values().find((member) => toSegmentMemberState(member) === "alive" && !sendsHeartbeats(member))
   return other === undefined ? "on" : { off: `${other.name} does not send heartbeats` }
 }
 
@@ -159,7 +159,7 @@ export function withMembership(
     next.set(member.name, nodeMeta === undefined ? member : { ...member, nodeMeta })
   }
   const port = received.find(({ name }) => name === nodeName)?.port
-  for (const member of membersFromPods(nodes, speakerAddresses, port)) {
+  for (const member of buildMembersFromPods(nodes, speakerAddresses, port)) {
     if (!next.has(member.name)) next.set(member.name, member)
   }
   const inOrder = new Map([...next].sort(([a], [b]) => (a < b ? -1 : 1)))
@@ -170,7 +170,7 @@ export function withMembership(
  * Returns the nodes that have a speaker Pod, as dead members. A speaker that gossip never listed may be in a separate
  * gossip ring, and its announcements are not address conflicts.
  */
-function membersFromPods(
+function buildMembersFromPods(
   nodes: ReadonlyMap<string, NodeFacts>,
   speakerAddresses: readonly string[] | undefined,
   port: number | undefined,

@@ -178,8 +178,8 @@ export interface SpeakerMetrics extends PeersStatus {
   /** The number of handled changes to Services, nodes and the configuration. */
   readonly updates: number
   readonly updateErrors: number
-  readonly configurationLoaded: boolean
-  readonly configurationStale: boolean
+  readonly isConfigurationLoaded: boolean
+  readonly isConfigurationStale: boolean
   readonly deciding?: WorkQueueCounts
   readonly configuring?: WorkQueueCounts
 }

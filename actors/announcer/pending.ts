@@ -32,7 +32,7 @@ export interface PendingDecisions {
   readonly deciding: WorkQueueMeter
 }
 
-export const initialPendingDecisions = (nowMs: () => number): PendingDecisions => ({
+export const createPendingDecisions = (nowMs: () => number): PendingDecisions => ({
   due: new Set(),
   isEvaluating: false,
   sharing: new Set(),

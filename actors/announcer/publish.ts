@@ -28,7 +28,7 @@ export function scheduleFlush({ pending }: AnnouncerState, context: Context<Anno
 export function flushPublications(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { pending, facts, view } = state
   pending.isFlushScheduled = false
-  if (pending.undecided.size > 0 || !facts.synced || view === undefined) return
+  if (pending.undecided.size > 0 || !facts.isSynced || view === undefined) return
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
@@ -66,7 +66,7 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
     for (const ip of table.entries.keys()) pending.addresses.add(ip)
   }
   const nowMs = context.environment.clock.monotonicMs()
-  const from = {
+  const tableFacts = {
     config,
     facts,
     yieldedToWitness: witness.yielded,
@@ -75,7 +75,7 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
   }
   for (const ip of takeSetValues(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = buildLayer2TableEntry(ip, before, from)
+    const after = buildLayer2TableEntry(ip, before, tableFacts)
     recordHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
@@ -96,7 +96,7 @@ function publishRoutes(state: AnnouncerState, view: ClusterView, context: Contex
   const { config, configuration, facts, routes, pending } = state
   // When the speaker stops, the BGP thread shuts its sessions down with the routes that it has.
   if (view.leaving === true) return
-  for (const prefix of takeSetValues(pending.prefixes)) routes.set(prefix, routesFor(prefix, facts))
+  for (const prefix of takeSetValues(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
   const ineligibleReason = findIneligibleReason(view, view.nodeName)
   const update = routes.commit({
     peers: view.snapshot.peers,
@@ -107,7 +107,7 @@ function publishRoutes(state: AnnouncerState, view: ClusterView, context: Contex
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
 
-function routesFor(prefix: string, { byPrefix, records }: AnnouncerFacts): PrefixRoutes | undefined {
+function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerFacts): PrefixRoutes | undefined {
   const routes = byPrefix.get(prefix).flatMap((key) => records.get(key)?.decided?.announcement?.bgp?.routes ?? [])
   const distinct = new Map(
     routes.filter((route) => route.prefix === prefix).map((route) => [JSON.stringify(route), route]),
@@ -181,8 +181,8 @@ export function reportServices(state: AnnouncerState, context: Context<Announcer
 /** Sends the state of gossip and layer 2 to the `reports` actor if it changed. */
 export function publishNetworkState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const next = collectNetworkState(state.members, state.layer2, state.witness, state.view)
-  if (isDeepStrictEqual(next, state.neighbours)) return
-  state.neighbours = next
+  if (isDeepStrictEqual(next, state.networkState)) return
+  state.networkState = next
   context.send(state.config.reports, next)
 }
 
@@ -190,7 +190,7 @@ export function publishNetworkState(state: AnnouncerState, context: Context<Anno
 export function publishDrainState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   flushPublications(state, context)
   const { drain, facts, layer2 } = state
-  state.drain = { ...drain, waitingFor: undefined, isPublished: drain.drained, replyTo: undefined }
+  state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
   if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdown(facts.records, layer2))
 }
 

@@ -15,7 +15,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 /** A request to a Service's actor to decide whether this node announces the Service. It contains all inputs. */
 export interface DecisionRequest {
   readonly kind: "evaluate"
-  readonly on: DecisionInput
+  readonly input: DecisionInput
   /** The previous announcement. A restarted actor reads it, so that it does not repeat Events and log lines. */
   readonly announcement: Announcement | undefined
 }
@@ -29,7 +29,7 @@ export interface DecisionResult {
   readonly key: ServiceKey
   readonly outcome: AnnouncementOutcome
   readonly verdict: ServiceVerdict
-  readonly on: DecisionInput
+  readonly input: DecisionInput
 }
 
 /** The part of a decision that the announcer keeps. Reasons are recomputed on request. */
@@ -73,16 +73,16 @@ export const announcedServiceActor: Actor<ServiceConfig, ServiceState, DecisionR
   kind: "announced-service",
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
-    const { on } = message
-    const shortlist = buildShortlist(on)
-    const verdict = decideService(on.service, on.endpoints, on.view, { shared: on.shared, shortlist })
+    const { input } = message
+    const shortlist = buildShortlist(input)
+    const verdict = decideService(input.service, input.endpoints, input.view, { shared: input.shared, shortlist })
     const before = last === undefined ? message.announcement : last.announcement
     const { after, steps } = applyDecision(before, verdict.decision)
-    for (const step of steps) reportStep(step, config, on, describePolicyReasons(verdict), context)
+    for (const step of steps) reportStep(step, config, input, describePolicyReasons(verdict), context)
 
-    const warnings = portWarnings(after, on)
+    const warnings = listPortWarnings(after, input)
     for (const message of warnings)
-      if (!last?.warnings.includes(message)) recorderFor(config, on)("Warning", "announceFailed", message)
+      if (!last?.warnings.includes(message)) createEventRecorder(config, input)("Warning", "announceFailed", message)
     for (const warning of findVerdictWarnings(verdict)) {
       const text = JSON.stringify(warning)
       warnings.push(text)
@@ -92,15 +92,15 @@ export const announcedServiceActor: Actor<ServiceConfig, ServiceState, DecisionR
     context.send(config.announcer, {
       kind: "decided",
       key: config.key,
-      outcome: outcomeOf(verdict, after, shortlist, on),
+      outcome: buildOutcome(verdict, after, shortlist, input),
       verdict,
-      on,
+      input,
     })
     return { config, last: { announcement: after, warnings } }
   },
 }
 
-function outcomeOf(
+function buildOutcome(
   { decision }: ServiceVerdict,
   announcement: Announcement | undefined,
   shortlist: ElectionShortlist | undefined,
@@ -136,7 +136,7 @@ const describePolicyReasons = ({ decision }: ServiceVerdict): readonly string[] 
     : []
 
 /** Returns a warning for each selected interface that is a bridge or bond port, unless its master is selected too. */
-function portWarnings(announcement: Announcement | undefined, { view }: DecisionInput): string[] {
+function listPortWarnings(announcement: Announcement | undefined, { view }: DecisionInput): string[] {
   const names = announcement?.layer2?.interfaces ?? "all"
   if (names === "all") return []
   return [...(view.masters ?? [])]
@@ -147,7 +147,7 @@ function portWarnings(announcement: Announcement | undefined, { view }: Decision
     )
 }
 
-const recorderFor =
+const createEventRecorder =
   ({ key, api }: ServiceConfig, { service, view }: DecisionInput) =>
   (type: "Normal" | "Warning", reason: string, message: string): void => {
     if (service === undefined) return
@@ -165,13 +165,13 @@ const recorderFor =
 function reportStep(
   step: AnnouncementStep,
   config: ServiceConfig,
-  on: DecisionInput,
+  input: DecisionInput,
   policies: readonly string[],
   { log }: Context<DecisionRequest>,
 ): void {
   const { key } = config
-  const { nodeName } = on.view
-  const record = recorderFor(config, on)
+  const { nodeName } = input.view
+  const record = createEventRecorder(config, input)
   switch (step.kind) {
     case "announced": {
       const { protocol, announcement } = step

@@ -4,14 +4,14 @@ import { DesiredState } from "../../supervision/desired-state.ts"
 import type { BgpSettings } from "../peers/messages.ts"
 import type { ReportedService, Layer2NetworkState, ServicesUpdateHeader } from "../reports/messages.ts"
 import type { PrefixRoutes } from "../session/messages.ts"
-import { type SpeakerConfiguration, initialConfiguration } from "./configuration.ts"
+import { type SpeakerConfiguration, createSpeakerConfiguration } from "./configuration.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { type DrainState, initialDrainState } from "./drain.ts"
+import { type DrainState, createDrainState } from "./drain.ts"
 import { initialSpreadState, type SpreadPolicyState } from "./election-facts.ts"
-import { type AnnouncerFacts, initialAnnouncerFacts } from "./facts.ts"
-import { type Layer2TableState, initialLayer2TableState } from "./layer2-table.ts"
+import { type AnnouncerFacts, createAnnouncerFacts } from "./facts.ts"
+import { type Layer2TableState, createLayer2TableState } from "./layer2-table.ts"
 import { type KnownMembers, initialMembers } from "./members.ts"
-import { initialPendingDecisions, type PendingDecisions } from "./pending.ts"
+import { createPendingDecisions, type PendingDecisions } from "./pending.ts"
 import { initialStickyClaims, type StickyClaims } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { initialWitnessSyncState, type WitnessSyncState } from "./witness.ts"
@@ -31,35 +31,35 @@ export interface AnnouncerState {
   drain: DrainState
   /** The cluster-wide input of decisions. Undefined without a valid configuration. */
   view: ClusterView | undefined
-  spreading: SpreadPolicyState
+  spreadPolicy: SpreadPolicyState
   readonly pending: PendingDecisions
   /** The BGP routes by prefix, as published to the `peers` actor. */
   readonly routes: DesiredState<BgpSettings, string, PrefixRoutes>
   /** The Services and their announcements, as published to the `reports` actor. */
   readonly services: DesiredState<ServicesUpdateHeader, ServiceKey, ReportedService>
   /** The state of gossip and layer 2 that was last sent to the `reports` actor. */
-  neighbours: Layer2NetworkState | undefined
+  networkState: Layer2NetworkState | undefined
 }
 
-export function initialAnnouncerState(
+export function createAnnouncerState(
   config: AnnouncerConfig,
   { self, environment: { clock } }: Context<AnnouncerMessage>,
 ): AnnouncerState {
   const nowMs = () => clock.monotonicMs()
   return {
     config,
-    facts: initialAnnouncerFacts(),
-    configuration: initialConfiguration(nowMs),
+    facts: createAnnouncerFacts(),
+    configuration: createSpeakerConfiguration(nowMs),
     members: initialMembers,
-    layer2: initialLayer2TableState(new DesiredState(self, "table")),
+    layer2: createLayer2TableState(new DesiredState(self, "table")),
     sticky: initialStickyClaims,
     witness: initialWitnessSyncState,
-    drain: initialDrainState(),
+    drain: createDrainState(),
     view: undefined,
-    spreading: initialSpreadState,
-    pending: initialPendingDecisions(nowMs),
+    spreadPolicy: initialSpreadState,
+    pending: createPendingDecisions(nowMs),
     routes: new DesiredState(self, "routes"),
     services: new DesiredState(self, "services"),
-    neighbours: undefined,
+    networkState: undefined,
   }
 }

@@ -31,23 +31,23 @@ export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, quer
   const { config, facts, configuration, layer2 } = state
   return omitUndefined({
     node: config.nodeName,
-    synced: facts.synced,
-    ineligibleReason: ownIneligibleReason(state),
+    synced: facts.isSynced,
+    ineligibleReason: findOwnIneligibleReason(state),
     connection: facts.connection,
     configuration: {
       loaded: configuration.snapshot !== undefined,
-      stale: configuration.stale,
+      stale: configuration.isStale,
       errors: configuration.errors,
     },
-    gossip: gossipOf(state),
+    gossip: buildGossipStatus(state),
     missingToJoin: describeJoinBlocker(state),
     interfaces: layer2.report?.interfaces ?? [],
-    liveness: livenessStatus(state),
-    policies: policiesStatus(state),
-    witness: witnessStatus(state),
+    liveness: buildLivenessStatus(state),
+    policies: buildPoliciesStatus(state),
+    witness: buildWitnessStatus(state),
     ...bgp,
-    counts: countsOf(state),
-    ...pageOf(state, query),
+    counts: countServices(state),
+    ...buildServicePage(state, query),
   })
 }
 
@@ -55,7 +55,7 @@ export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, quer
 const pageBytes = 48_000
 const maxListedMembers = 64
 
-function countsOf({ facts }: AnnouncerState): SpeakerStatus["counts"] {
+function countServices({ facts }: AnnouncerState): SpeakerStatus["counts"] {
   const counts = { services: 0, layer2: 0, bgp: 0 }
   for (const { decided } of facts.records.values()) {
     if (decided !== undefined) counts.services++
@@ -65,7 +65,10 @@ function countsOf({ facts }: AnnouncerState): SpeakerStatus["counts"] {
   return counts
 }
 
-function pageOf({ facts, view }: AnnouncerState, query: StatusQuery): Pick<SpeakerStatus, "services" | "continue"> {
+function buildServicePage(
+  { facts, view }: AnnouncerState,
+  query: StatusQuery,
+): Pick<SpeakerStatus, "services" | "continue"> {
   const services: ServiceStatus[] = []
   if (view === undefined || query.services === "none") return { services }
   const { service: only, continue: from = "" } = query
@@ -78,39 +81,39 @@ function pageOf({ facts, view }: AnnouncerState, query: StatusQuery): Pick<Speak
     const shortlist =
       only === undefined && requested === undefined && decided.leader !== undefined ? decided.shortlist : undefined
     const verdict = decideService(service, facts.endpoints.get(key), view, { shared, shortlist })
-    const status = serviceStatus(key, decided.announcement, verdict)
+    const status = buildServiceStatus(key, decided.announcement, verdict)
     bytes += JSON.stringify(status).length
     services.push(status)
   }
   return { services }
 }
 
-const ownIneligibleReason = ({ view, config }: AnnouncerState): IneligibleReason | undefined =>
+const findOwnIneligibleReason = ({ view, config }: AnnouncerState): IneligibleReason | undefined =>
   view && findIneligibleReason(view, config.nodeName)
 
-function livenessStatus({ config, members, layer2 }: AnnouncerState): LivenessStatus | undefined {
+function buildLivenessStatus({ config, members, layer2 }: AnnouncerState): LivenessStatus | undefined {
   const liveness = decideLiveness(config, members)
   if (liveness === undefined) return undefined
-  const livenessReport = layer2.report?.liveness
+  const report = layer2.report?.liveness
   return liveness === "on"
-    ? omitUndefined({ state: "on", report: livenessReport })
-    : omitUndefined({ state: "off", reason: liveness.off, report: livenessReport })
+    ? omitUndefined({ state: "on", report })
+    : omitUndefined({ state: "off", reason: liveness.off, report })
 }
 
-function policiesStatus({ view, sticky }: AnnouncerState): ElectionPoliciesStatus | undefined {
+function buildPoliciesStatus({ view, sticky }: AnnouncerState): ElectionPoliciesStatus | undefined {
   const election = view?.election
   if (election === undefined) return undefined
   const reason = election.kind === "off" ? election.reason : undefined
   return omitUndefined({ state: election.kind, reason, claims: sticky.claiming?.claims.length ?? 0 })
 }
 
-function witnessStatus({ config, witness }: AnnouncerState): WitnessStatus | undefined {
+function buildWitnessStatus({ config, witness }: AnnouncerState): WitnessStatus | undefined {
   if (config.witness === undefined || witness.report === undefined) return undefined
   const { kind: _, ...report } = witness.report
   return { ...report, onSplit: config.witness.onSplit, yielded: [...witness.yielded] }
 }
 
-function gossipOf({ config, members }: AnnouncerState): SpeakerStatus["gossip"] {
+function buildGossipStatus({ config, members }: AnnouncerState): SpeakerStatus["gossip"] {
   const { received, speakers, settled } = members.membership
   if (config.gossip === undefined) return "off"
   if (received === undefined && speakers === "unknown") return "unknown"
@@ -126,7 +129,7 @@ function gossipOf({ config, members }: AnnouncerState): SpeakerStatus["gossip"] 
   }
 }
 
-function serviceStatus(
+function buildServiceStatus(
   key: ServiceKey,
   announcement: Announcement | undefined,
   verdict: ServiceVerdict,
@@ -146,12 +149,12 @@ function serviceStatus(
     pool,
     bgp: omitUndefined({
       announced: announcement?.bgp !== undefined,
-      withheld: withheldBy(bgp.decision),
+      withheld: getWithdrawalReason(bgp.decision),
       reasons: bgp.reasons.map(describeBgpReason),
     }),
     layer2: omitUndefined({
       announced: announcement?.layer2 !== undefined,
-      withheld: withheldBy(layer2.decision),
+      withheld: getWithdrawalReason(layer2.decision),
       reasons: layer2.reasons.map(describeLayer2Reason),
       interfaces: layer2.decision.kind === "announce" ? layer2.decision.interfaces : undefined,
       leader: election?.candidates[0]?.node,
@@ -159,7 +162,7 @@ function serviceStatus(
   }
 }
 
-const withheldBy = (decision: BgpDecision | Layer2Decision): WithdrawalReason | undefined =>
+const getWithdrawalReason = (decision: BgpDecision | Layer2Decision): WithdrawalReason | undefined =>
   decision.kind === "withhold" ? decision.reason : undefined
 
 /** Collects the values of the speaker's metrics. */
@@ -176,21 +179,21 @@ export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): 
     responsesSent = {},
     gratuitousSent = {},
     dropped,
-    liveness: livenessReport,
+    liveness: report,
   } = layer2.report ?? {}
   return omitUndefined({
     node: config.nodeName,
     announced,
-    ineligibleReason: ownIneligibleReason(state),
+    ineligibleReason: findOwnIneligibleReason(state),
     handOvers: { ...drain.handOvers },
-    layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness: livenessReport }),
-    policies: policiesStatus(state),
-    witness: witnessStatus(state),
+    layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness: report }),
+    policies: buildPoliciesStatus(state),
+    witness: buildWitnessStatus(state),
     ...bgp,
     updates: facts.updates,
     updateErrors: configuration.updateErrors,
-    configurationLoaded: configuration.snapshot !== undefined,
-    configurationStale: configuration.stale,
+    isConfigurationLoaded: configuration.snapshot !== undefined,
+    isConfigurationStale: configuration.isStale,
     deciding: state.pending.deciding.read(),
     configuring: configuration.meter.read(),
   })

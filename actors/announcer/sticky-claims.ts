@@ -52,7 +52,7 @@ const maxEpoch = 65_535
 export function advanceStickyClaims(
   before: Pick<StickyClaimState, "claims" | "sinceMs">,
   held: ReadonlyMap<Ip, StickyAddress>,
-  othersEpoch: (address: number) => number | undefined,
+  getOthersEpoch: (address: number) => number | undefined,
   nowMs: number,
 ): StickyClaimState {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
@@ -68,7 +68,7 @@ export function advanceStickyClaims(
       dueMs = Math.min(dueMs, since + claimAfterMs)
       continue
     }
-    const next = epoch ?? Math.min(maxEpoch, (othersEpoch(address) ?? 0) + 1)
+    const next = epoch ?? Math.min(maxEpoch, (getOthersEpoch(address) ?? 0) + 1)
     claims.set(address, {
       epoch: next,
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
@@ -76,10 +76,10 @@ export function advanceStickyClaims(
   }
   // Existing claims keep their position. If one were dropped from the metadata, its address would move.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
-  const placeOf = (address: number) => places.get(address) ?? before.claims.length
+  const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
-    ([a, one], [b, other]) =>
-      Number(one.isDefaultLeader) - Number(other.isDefaultLeader) || placeOf(a) - placeOf(b) || a - b,
+    ([a, first], [b, second]) =>
+      Number(first.isDefaultLeader) - Number(second.isDefaultLeader) || getPlace(a) - getPlace(b) || a - b,
   )
   return { claims: inOrder.map(([address, { epoch }]) => ({ address, epoch })), sinceMs, dueMs }
 }
@@ -113,7 +113,7 @@ export function computeStickyClaims(
     for (const { address, epoch } of nodeMeta?.claims ?? [])
       epochs.set(address, Math.max(epoch, epochs.get(address) ?? 0))
   }
-  const claims = ownClaims(before, nodeName, members) ?? []
+  const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   return advanceStickyClaims(
     { claims, sinceMs },
@@ -124,7 +124,7 @@ export function computeStickyClaims(
 }
 
 /** Returns this node's claims. After a restart of the announcer, they are read back from gossip. */
-const ownClaims = (
+const getOwnClaims = (
   claiming: StickyClaimState | undefined,
   nodeName: string,
   { byName, membership }: StickyClaimInput["members"],
@@ -147,8 +147,8 @@ function findHeldAddresses(
     if (failoverRank?.sticky === undefined || ip === undefined) continue
     // Only a new take-over renews the claim. Otherwise both sides of a partitioned segment would raise their epochs forever.
     const isTakenOver = isJustTaken(ip)
-    const leads = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
-    if (isTakenOver || leads) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
+    const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
+    if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
   }
   return held
 }
@@ -159,7 +159,7 @@ export function buildOwnNodeMeta(
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
   members: StickyClaimInput["members"],
   report: Layer2Report | undefined,
-  drained: boolean,
+  isDrained: boolean,
   view: ClusterView | undefined,
 ): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
@@ -170,8 +170,8 @@ export function buildOwnNodeMeta(
     macs: report.macs,
     subnets: report.subnets,
     downLinks: view && report.down && selectRelevantDownLinks(report.down, view),
-    claims: ownClaims(claiming, config.nodeName, members),
-    drained: drained || undefined,
+    claims: getOwnClaims(claiming, config.nodeName, members),
+    drained: isDrained || undefined,
     isLivenessOff: !config.livenessConfig.liveness || undefined,
   })
 }

@@ -14,14 +14,14 @@ export interface WitnessSyncState {
   /** Addresses that this node leads but yields to a node with a newer claim. */
   readonly yielded: ReadonlySet<string>
   /** The time since which each conflicting node has been alive in gossip, by address and node. */
-  readonly reachedSince: ReadonlyMap<string, number>
+  readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
 export const initialWitnessSyncState: WitnessSyncState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
-  reachedSince: new Map(),
+  aliveSinceMs: new Map(),
 }
 
 /**
@@ -39,19 +39,19 @@ export function withWitnessYields(
     // A suspect member may already be partitioned from this node.
     if (by.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
-    since.set(pair, witness.reachedSince.get(pair) ?? nowMs)
+    since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
   }
   const yielded = selectAddressesToYield(witness.yielded, conflicts, {
     self: by.self,
     onSplit: by.onSplit,
-    reachedMs({ ip, node }) {
+    getAliveMs({ ip, node }) {
       const sinceMs = since.get(`${ip} ${node}`)
       return sinceMs === undefined ? undefined : nowMs - sinceMs
     },
   })
   const isSame = yielded.symmetricDifference(witness.yielded).size === 0
   return {
-    next: { ...witness, reachedSince: since, yielded: isSame ? witness.yielded : yielded },
+    next: { ...witness, aliveSinceMs: since, yielded: isSame ? witness.yielded : yielded },
     dueMs: Math.min(...[...since.values()].map((ms) => ms + splitBrainYieldDelayMs).filter((ms) => ms > nowMs)),
   }
 }

@@ -21,7 +21,7 @@ interface YieldContext {
   readonly self: string
   readonly onSplit: SplitBrainAction
   /** Returns how long the other node has been alive in gossip during the conflict, or undefined if it is not alive. */
-  readonly reachedMs: (conflict: WitnessConflict) => number | undefined
+  readonly getAliveMs: (conflict: WitnessConflict) => number | undefined
 }
 
 /**
@@ -34,15 +34,15 @@ export const splitBrainYieldDelayMs = 20_000
 export function selectAddressesToYield(
   before: ReadonlySet<string>,
   conflicts: readonly WitnessConflict[],
-  { self, onSplit, reachedMs }: YieldContext,
+  { self, onSplit, getAliveMs }: YieldContext,
 ): ReadonlySet<string> {
   const yielded = conflicts.filter((conflict) => {
-    const reached = reachedMs(conflict)
-    if (onSplit === "report" || (onSplit === "settle" && reached === undefined)) return false
+    const aliveMs = getAliveMs(conflict)
+    if (onSplit === "report" || (onSplit === "settle" && aliveMs === undefined)) return false
     const { ownEpoch } = conflict
     if (ownEpoch === undefined) return before.has(conflict.ip)
-    const isLong = onSplit === "fence" || (reached ?? 0) >= splitBrainYieldDelayMs
-    return isLong && outranksClaim(conflict, { node: self, epoch: ownEpoch })
+    const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainYieldDelayMs
+    return isDue && outranksClaim(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())
 }

@@ -116,7 +116,7 @@ function startCapture(
   // Frames are timed on the monotonic clock plus this offset, because the wall clock has only millisecond resolution.
   const wallMs = clock.wallMs() - clock.monotonicMs()
   const interfaces = packets.interfaces()
-  const chosen = interfaces.ok ? interfacesFor(address, interfaces.value) : []
+  const chosen = interfaces.ok ? selectInterfaces(address, interfaces.value) : []
   if (!interfaces.ok) problems.push(interfaces.error.message)
   else if (chosen.length === 0) problems.push("no interface is up")
   const capture: Capture = { sockets, problem: undefined, polledAtMs: 0, frames: [], bytes: 0, dropped: 0 }
@@ -145,16 +145,16 @@ function startCapture(
 }
 
 /** Returns the interfaces whose subnet contains the address or, if there are none, all interfaces that are up. */
-function interfacesFor(address: string, interfaces: readonly NetworkInterface[]): readonly NetworkInterface[] {
+function selectInterfaces(address: string, interfaces: readonly NetworkInterface[]): readonly NetworkInterface[] {
   const ip = parseIp(address)
   const eligible = interfaces.filter(
     ({ up, loopback, hasMaster, mac }) => up && !loopback && !hasMaster && mac.length === 6,
   )
-  const near = eligible.filter(({ addresses }) =>
+  const onLink = eligible.filter(({ addresses }) =>
     addresses.some((own) => {
       const local = parseIp(own.address)
       return ip !== undefined && local !== undefined && prefixContains(toEnclosingPrefix(local, own.prefixLength), ip)
     }),
   )
-  return (near.length > 0 ? near : eligible).slice(0, maxInterfaces)
+  return (onLink.length > 0 ? onLink : eligible).slice(0, maxInterfaces)
 }

@@ -17,10 +17,10 @@ import {
 export interface DeadNodesConfig {
   readonly api: ClusterApi
   /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */
-  readonly fence: boolean
+  readonly shouldFence: boolean
   readonly limits: DeadNodeLimits
   /** Returns true if this controller is the leader. Only the leader records Events. */
-  readonly leading: () => boolean
+  readonly isLeader: () => boolean
 }
 
 type Message =
@@ -47,7 +47,7 @@ interface DeadNodesState {
   /** The latest report of each speaker, by its node. A report from the initial list counts only after it is renewed. */
   readonly reports: Map<string, StoredReport>
   /** True once the initial list of the speakers' reports has arrived. */
-  listed: boolean
+  hasListedReports: boolean
   /** Verdicts of the nodes that count as dead. */
   readonly dead: Map<string, DeadNodeVerdict>
   /** Verdicts of silent nodes that do not count as dead. */
@@ -105,7 +105,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
       config,
       nodes: new Map(),
       reports: new Map(),
-      listed: false,
+      hasListedReports: false,
       dead: new Map(),
       suspected: new Map(),
       loggedRules: new Map(),
@@ -123,7 +123,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
     const nowMs = context.environment.clock.monotonicMs()
     switch (message.kind) {
       case "node":
-        nodeChanged(state, message.name, message.node)
+        onNodeChanged(state, message.name, message.node)
         break
       case "silent-nodes":
         storeReports(state, message.reports, nowMs)
@@ -135,7 +135,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
         state.connectedSinceMs = message.connected ? nowMs : undefined
         break
       case "lease":
-        leaseRead(state, message.node, message.renewed)
+        onLeaseRead(state, message.node, message.renewed)
         break
       case "retry-probe":
         probeNode(state, message.node, context)
@@ -144,7 +144,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
         storeProbeResult(state, message.node, message.answers)
         break
       case "status":
-        context.send(message.replyTo, statusOf(state, message.node, nowMs))
+        context.send(message.replyTo, buildStatus(state, message.node, nowMs))
         return state
       case "evaluate":
         break
@@ -160,7 +160,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
   },
 }
 
-function nodeChanged(state: DeadNodesState, name: string, node: NodeFacts | undefined): void {
+function onNodeChanged(state: DeadNodesState, name: string, node: NodeFacts | undefined): void {
   const { nodes, reports, fenced, config } = state
   const before = nodes.get(name)
   if (node === undefined) nodes.delete(name)
@@ -191,15 +191,15 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNod
     }
     const wasSilent = [...(before?.report.silentForMs.keys() ?? [])]
     if (wasSilent.some((node) => !report.silentForMs.has(node))) state.lastRecoveryMs = nowMs
-    const atMs = state.listed ? nowMs : Number.NEGATIVE_INFINITY
+    const atMs = state.hasListedReports ? nowMs : Number.NEGATIVE_INFINITY
     state.reports.set(report.nodeName, { report, atMs, late })
   }
   const reporters = new Set(reports.map(({ nodeName }) => nodeName))
   for (const speaker of state.reports.keys()) if (!reporters.has(speaker)) state.reports.delete(speaker)
-  state.listed = true
+  state.hasListedReports = true
 }
 
-function leaseRead({ leases }: DeadNodesState, node: string, renewed: string | undefined): void {
+function onLeaseRead({ leases }: DeadNodesState, node: string, renewed: string | undefined): void {
   const known = leases.get(node)
   if (known === undefined || renewed === undefined) return
   const { readMs, first = renewed } = known
@@ -208,23 +208,23 @@ function leaseRead({ leases }: DeadNodesState, node: string, renewed: string | u
 
 function evaluate(state: DeadNodesState, nowMs: number, context: Context<Message>): void {
   const { dead, leases, probes, config } = state
-  const silent = freshReports(state, nowMs).flatMap(([, { report }]) => [...report.silentForMs.keys()])
+  const silent = listFreshReports(state, nowMs).flatMap(([, { report }]) => [...report.silentForMs.keys()])
   const suspects = new Set([...dead.keys(), ...silent])
   for (const known of [leases, probes, state.loggedRules])
     for (const node of known.keys()) if (!suspects.has(node)) known.delete(node)
   const suspected = new Map<string, DeadNodeVerdict>()
   for (const node of suspects) {
-    const verdict = verdictOn(state, node, nowMs)
+    const verdict = decideNode(state, node, nowMs)
     const mayBeDead = dead.has(node) || verdict.reasons.at(-1)?.rule === "probe-pending"
-    if (mayBeDead && recentProbeResult(state, node, nowMs) === undefined) startProbe(state, node, context)
+    if (mayBeDead && getRecentProbeResult(state, node, nowMs) === undefined) startProbe(state, node, context)
     if (verdict.decision === "not-dead") suspected.set(node, verdict)
     if (verdict.decision === "dead" && !dead.has(node)) markDead(state, node, verdict, context)
     else if (verdict.decision === "not-dead" && dead.has(node)) markAlive(state, node, verdict, context)
     else if (verdict.decision === "not-dead") logSuspicion(state, node, verdict, context)
-    if (config.fence) readLease(state, node, nowMs, context)
+    if (config.shouldFence) readLease(state, node, nowMs, context)
   }
   state.suspected = suspected
-  if (config.leading()) recordEvents(state)
+  if (config.isLeader()) recordEvents(state)
   if (suspects.size > 0) context.timers.set("evaluate", evaluateEveryMs, { kind: "evaluate" })
 }
 
@@ -241,12 +241,12 @@ function logSuspicion(
   context.log.info("an unresponsive node is not declared dead", {
     event: "nodeSuspected",
     node,
-    reason: textOf(verdict),
+    reason: describeVerdict(verdict),
   })
 }
 
 /** Returns the result of this controller's probe, or undefined if there is no recent one. */
-function recentProbeResult({ probes, lastRecoveryMs }: DeadNodesState, node: string, nowMs: number) {
+function getRecentProbeResult({ probes, lastRecoveryMs }: DeadNodesState, node: string, nowMs: number) {
   const known = probes.get(node)
   return known && known.atMs >= Math.max(lastRecoveryMs, nowMs - probeEveryMs) ? known.answers : undefined
 }
@@ -273,26 +273,29 @@ function storeProbeResult({ probes }: DeadNodesState, node: string, answers: "ye
   if (known !== undefined && known.answers !== "yes") probes.set(node, { ...known, answers })
 }
 
-const freshReports = ({ reports }: DeadNodesState, nowMs: number): readonly (readonly [string, StoredReport])[] =>
+const listFreshReports = ({ reports }: DeadNodesState, nowMs: number): readonly (readonly [string, StoredReport])[] =>
   [...reports].filter(([, { atMs }]) => nowMs - atMs < freshMs)
 
-function verdictOn(state: DeadNodesState, node: string, nowMs: number): DeadNodeVerdict {
+function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNodeVerdict {
   const { nodes, dead, leases, connectedSinceMs = nowMs, config } = state
-  const fresh = freshReports(state, nowMs)
+  const fresh = listFreshReports(state, nowMs)
   return decideDeadNode({
     node,
     reports: new Map(fresh.map(([speaker, { report }]) => [speaker, report])),
     late: new Set(fresh.filter(([, { late }]) => late.has(node)).map(([speaker]) => speaker)),
-    nodes: new Map([...nodes].map(([name, facts]) => [name, knownNode(facts)])),
+    nodes: new Map([...nodes].map(([name, facts]) => [name, toCandidate(facts)])),
     dead: new Set(dead.keys()),
-    answersController: recentProbeResult(state, node, nowMs) ?? "not-known-yet",
-    leaseRenewed: leases.get(node)?.renewed === true,
+    answersController: getRecentProbeResult(state, node, nowMs) ?? "not-known-yet",
+    isLeaseRenewed: leases.get(node)?.renewed === true,
     connectedForMs: nowMs - connectedSinceMs,
     limits: config.limits,
   })
 }
 
-const knownNode = (node: NodeFacts): DeadNodeCandidate => ({ notReady: isNotReady(node), cordoned: isCordoned(node) })
+const toCandidate = (node: NodeFacts): DeadNodeCandidate => ({
+  isNotReady: isNotReady(node),
+  isCordoned: isCordoned(node),
+})
 
 /** Reads the kubelet's Lease. It is renewed only every ten seconds, so it can prove life but not death. */
 function readLease({ leases, config }: DeadNodesState, node: string, nowMs: number, context: Context<Message>): void {
@@ -306,24 +309,24 @@ function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict,
   const { dead, fenced, config } = state
   dead.set(node, verdict)
   state.deaths++
-  const reason = textOf(verdict)
-  context.log.warn("a node is dead", { event: "nodeDead", node, reason, fence: config.fence })
-  if (!config.fence) return
+  const reason = describeVerdict(verdict)
+  context.log.warn("a node is dead", { event: "nodeDead", node, reason, fence: config.shouldFence })
+  if (!config.shouldFence) return
   fenced.add(node)
   config.api.desiredPodReadiness(node, "not-ready")
 }
 
-const textOf = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeDeadNodeReason).join("; ")
+const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeDeadNodeReason).join("; ")
 
 /** Records one Event for each dead node. A new leader does so too, because its predecessor may have died first. */
 function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
-  const then = config.fence
+  const consequence = config.shouldFence
     ? "its Pods no longer receive requests"
     : "its Pods receive requests until Kubernetes marks the node NotReady (--dead-node-endpoints=report)"
   for (const [node, verdict] of dead) {
     if (nodesWithEvent.has(node)) continue
     nodesWithEvent.add(node)
-    const message = `${textOf(verdict)}: ${then}`
+    const message = `${describeVerdict(verdict)}: ${consequence}`
     config.api.recordNodeEvent({ node, type: "Warning", reason: "NodeDead", message, component })
   }
 }
@@ -332,7 +335,7 @@ function markAlive(state: DeadNodesState, node: string, verdict: DeadNodeVerdict
   const { dead, nodesWithEvent, fenced, config } = state
   dead.delete(node)
   const hasEvent = nodesWithEvent.delete(node)
-  const reason = textOf(verdict)
+  const reason = describeVerdict(verdict)
   // The Pods stay not ready until the node recovers.
   if (verdict.reasons.some(({ rule }) => rule === "node-not-ready")) {
     context.log.info("Kubernetes has marked the dead node as not ready", { event: "nodeDead", node })
@@ -346,7 +349,7 @@ function markAlive(state: DeadNodesState, node: string, verdict: DeadNodeVerdict
   config.api.recordNodeEvent({ node, type: "Normal", reason: "NodeAlive", message, component })
 }
 
-function statusOf(state: DeadNodesState, requested: string | undefined, nowMs: number): DeadNodesStatus {
+function buildStatus(state: DeadNodesState, requested: string | undefined, nowMs: number): DeadNodesStatus {
   const { config, nodes, dead, suspected, deaths, returns } = state
   const names = new Set([
     ...dead.keys(),
@@ -354,8 +357,8 @@ function statusOf(state: DeadNodesState, requested: string | undefined, nowMs: n
     ...(requested !== undefined && nodes.has(requested) ? [requested] : []),
   ])
   const statuses = [...names].map((node) => {
-    const { decision, reasons } = verdictOn(state, node, nowMs)
+    const { decision, reasons } = decideNode(state, node, nowMs)
     return { node, dead: decision === "dead", reasons: reasons.map(describeDeadNodeReason) }
   })
-  return { kind: "dead-nodes", fences: config.fence, nodes: statuses, deaths, returns }
+  return { kind: "dead-nodes", fences: config.shouldFence, nodes: statuses, deaths, returns }
 }

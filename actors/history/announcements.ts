@@ -39,11 +39,11 @@ export function buildAnnouncementEntry(
   if (before?.join() === after?.join()) return undefined
   const common = { atMs, service, protocol, reasons: describeAnnouncementReasons(verdict, protocol) }
   if (after !== undefined) return { ...common, type: "announcement-started", ips: after }
-  const to = protocol === "layer2" ? leaderIn(verdict.decision, inputs.view.nodeName) : undefined
+  const to = protocol === "layer2" ? findLeader(verdict.decision, inputs.view.nodeName) : undefined
   return omitUndefined({ ...common, type: "announcement-ended", ips: before ?? [], to })
 }
 
-const leaderIn = (decision: ServiceDecision, nodeName: string): string | undefined =>
+const findLeader = (decision: ServiceDecision, nodeName: string): string | undefined =>
   decision.kind === "considered" ? findSuccessor(decision.layer2, nodeName) : undefined
 
 /** Describes a verdict's reasons for one protocol in one line. */

@@ -40,7 +40,7 @@ export class HistoryBuffer {
   add(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
-    const subject = subjectOf(entry)
+    const subject = getSubject(entry)
     // A Service keeps its address when the controller restarts. An announcement ends with the speaker's process.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
@@ -69,14 +69,14 @@ export class HistoryBuffer {
     const from = instanceId === this.#instanceId ? Number(position) : 0
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
-    const wanted = (line: string, at: number): boolean =>
+    const isWanted = (line: string, at: number): boolean =>
       at > laterThanMs && (isFactLine(line) ? facts : subject.length === 0 || lineMentionsAny(line, subject))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
-      .flatMap((one) => (wanted(one.line, one.atMs) ? [one.line] : []))
+      .flatMap((active) => (isWanted(active.line, active.atMs) ? [active.line] : []))
     const first = Math.max(0, from - this.#dropped)
-    const lines = this.#lines.slice(first).filter((line, i) => wanted(line, this.#atMs[first + i] ?? 0))
+    const lines = this.#lines.slice(first).filter((line, i) => isWanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
     const between = facts && olderActive.length > 0 ? [JSON.stringify(createReplayStartMarker(oldestMs ?? 0))] : []
     return omitUndefined({
@@ -87,7 +87,7 @@ export class HistoryBuffer {
   }
 
   /** Returns the entries that describe current state, without recorded facts, oldest first. */
-  activeLines(): readonly string[] {
+  listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
     return lines.filter((line) => !isFactLine(line))
   }
@@ -115,16 +115,17 @@ export class HistoryBuffer {
    * The next decision for such a Service records its facts again.
    */
   #dropIdleServices(): void {
-    const subjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
+    const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
     for (const subject of this.#active.keys()) {
       const [, service] = /^fact service (.+)/.exec(subject) ?? []
-      if (service !== undefined && !subjects(service).some((one) => this.#active.has(one))) this.#active.delete(subject)
+      if (service !== undefined && !listSubjects(service).some((key) => this.#active.has(key)))
+        this.#active.delete(subject)
     }
   }
 
-  /** Drops the active entries whose subject matches `which`. */
-  #deactivate(which: RegExp): void {
-    for (const subject of this.#active.keys()) if (which.test(subject)) this.#active.delete(subject)
+  /** Drops the active entries whose subject matches `pattern`. */
+  #deactivate(pattern: RegExp): void {
+    for (const subject of this.#active.keys()) if (pattern.test(subject)) this.#active.delete(subject)
   }
 }
 
@@ -149,7 +150,7 @@ const lineMentionsAny = (line: string, subject: readonly string[]): boolean =>
  * Returns the key of the state that an entry describes. A later entry with the same key replaces it. Undefined for
  * one-off events.
  */
-function subjectOf(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
+function getSubject(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
   switch (entry.type) {
     case "fact":
       return entry.subject === "everything" ? undefined : `fact ${entry.subject}`

@@ -114,7 +114,7 @@ export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
   if (typeof type !== "string" || !Object.hasOwn(fields, type) || !Number.isFinite(atMs)) return undefined
   const isValid =
     fields[type as HistoryEntry["type"]].every((field) => Object.hasOwn(value, field)) &&
-    Object.values(others).every((one) => typeof one === "string" || typeof one === "number") &&
+    Object.values(others).every((field) => typeof field === "string" || typeof field === "number") &&
     (ips === undefined || (Array.isArray(ips) && ips.every((ip) => typeof ip === "string")))
   return isValid ? (value as HistoryEntry) : undefined
 }

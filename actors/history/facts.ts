@@ -33,7 +33,7 @@ export interface RecordedDecisionInput {
 /**
  * Creates a marker that invalidates all earlier facts. It is written when the history actor starts or rotates its file.
  */
-const resetMarker = (atMs: number): RecordedDecisionInput => createDeletionFact(atMs, "everything")
+const createResetMarker = (atMs: number): RecordedDecisionInput => createDeletionFact(atMs, "everything")
 
 /**
  * Creates a marker for the point from which facts are complete. Earlier decisions cannot be replayed, because their
@@ -92,25 +92,25 @@ export function* recordAnnouncementFacts(
   { service, endpoints, view, shared }: ElectionInput,
   before: ClusterView | undefined,
 ): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield resetMarker(atMs)
+  if (before === undefined) yield createResetMarker(atMs)
   if (view !== before) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
     const speaker = omitUndefined<RecordedSpeakerState>({ ...others, election: election && withoutAddresses(election) })
-    yield fact(atMs, "speaker", speaker)
-    yield* changes(atMs, "node", nodes, before?.nodes, nodeFact)
-    yield* changes(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
+    yield createFact(atMs, "speaker", speaker)
+    yield* recordChanges(atMs, "node", nodes, before?.nodes, trimNode)
+    yield* recordChanges(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
   }
   if (service === undefined) return yield createDeletionFact(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<RecordedServiceState>({
-    service: serviceFact(service),
-    endpoints: endpoints && endpointFact(endpoints),
+    service: trimService(service),
+    endpoints: endpoints && trimEndpoints(endpoints),
     shared,
     claims: ip && claims?.get(hashAddress(ip)),
     order: ip && spread?.orders.get(ip),
   })
-  yield fact(atMs, `service ${key}`, known)
+  yield createFact(atMs, `service ${key}`, known)
 }
 
 /** Yields the inputs of an allocation decision. Omits pools that are unchanged since `before`. */
@@ -120,13 +120,13 @@ export function* recordAllocationFacts(
   { service, pools, hints, exchanges }: AllocationInputs,
   before: ReadonlyMap<string, Pool> | undefined,
 ): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield resetMarker(atMs)
-  if (pools !== before) yield* changes(atMs, "pool", pools, before, (pool) => pool)
+  if (before === undefined) yield createResetMarker(atMs)
+  if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
-  yield fact(
+  yield createFact(
     atMs,
     `service ${key}`,
-    omitUndefined<RecordedServiceState>({ service: serviceFact(service), hints, exchanges: recorded }),
+    omitUndefined<RecordedServiceState>({ service: trimService(service), hints, exchanges: recorded }),
   )
 }
 
@@ -135,21 +135,22 @@ export const createDeletionFact = (atMs: number, subject: string): RecordedDecis
   type: "fact",
   subject,
 })
-const fact = (atMs: number, subject: string, value: unknown): RecordedDecisionInput => ({
+const createFact = (atMs: number, subject: string, value: unknown): RecordedDecisionInput => ({
   atMs,
   type: "fact",
   subject,
   value: toTaggedJson(value),
 })
 
-function* changes<T>(
+function* recordChanges<T>(
   atMs: number,
   kind: "node" | "pool",
   now: ReadonlyMap<string, T>,
   before: ReadonlyMap<string, T> | undefined,
-  read: (one: T) => T,
+  trim: (value: T) => T,
 ): Iterable<RecordedDecisionInput> {
-  for (const [name, one] of now) if (before?.get(name) !== one) yield fact(atMs, `${kind} ${name}`, read(one))
+  for (const [name, value] of now)
+    if (before?.get(name) !== value) yield createFact(atMs, `${kind} ${name}`, trim(value))
   for (const name of before?.keys() ?? []) if (!now.has(name)) yield createDeletionFact(atMs, `${kind} ${name}`)
 }
 
@@ -161,21 +162,21 @@ const withoutAddresses = (election: ElectionFacts): ElectionFacts =>
  * Returns a node's facts without the labels that only selectors read. The recorded pools already list the selected
  * nodes.
  */
-const nodeFact = ({ labels, ...node }: NodeFacts): NodeFacts => ({
+const trimNode = ({ labels, ...node }: NodeFacts): NodeFacts => ({
   ...node,
-  labels: only(labels, (name) => name.startsWith("node.kubernetes.io/")),
+  labels: pickByName(labels, (name) => name.startsWith("node.kubernetes.io/")),
 })
 
 /** Returns a Service's facts without other programs' annotations, which may be long or contain secrets. */
-function serviceFact(whole: ServiceFacts): ServiceFacts {
+function trimService(whole: ServiceFacts): ServiceFacts {
   const { conditions: _, annotations, ...service } = whole
   const isOwn = (name: string) =>
     ["metallb.io", "metallb.universe.tf", apiGroup].some((prefix) => name.startsWith(`${prefix}/`))
-  return { ...service, resourceVersion: "", annotations: only(annotations, isOwn) }
+  return { ...service, resourceVersion: "", annotations: pickByName(annotations, isOwn) }
 }
 
 /** Keeps one endpoint per node, because a decision reads only whether the node has an endpoint and whether one is ready. */
-function endpointFact({ key, endpoints }: EndpointFacts): EndpointFacts {
+function trimEndpoints({ key, endpoints }: EndpointFacts): EndpointFacts {
   const serving = endpoints.filter(canServe)
   const kinds = Map.groupBy(serving, ({ nodeName = "", addresses }) => `${nodeName} ${addresses.length > 0}`)
   const inOrder = [...kinds.keys()]
@@ -189,5 +190,5 @@ function endpointFact({ key, endpoints }: EndpointFacts): EndpointFacts {
   }
 }
 
-const only = (texts: Readonly<Record<string, string>>, isWanted: (name: string) => boolean) =>
+const pickByName = (texts: Readonly<Record<string, string>>, isWanted: (name: string) => boolean) =>
   Object.fromEntries(Object.entries(texts).filter(([name]) => isWanted(name)))

@@ -20,7 +20,7 @@ export interface AnnouncedAddress {
 export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: number): HistoricalState {
   const addresses = new Map<string, AnnouncedAddress>()
   const sessions = new Map<string, HistoricalState["sessions"][number]>()
-  const change = (ips: readonly string[], update: (one: AnnouncedAddress) => AnnouncedAddress) => {
+  const change = (ips: readonly string[], update: (address: AnnouncedAddress) => AnnouncedAddress) => {
     for (const ip of ips) addresses.set(ip, update(addresses.get(ip) ?? { services: [], bgp: [] }))
   }
   for (const entry of entries) {
@@ -29,28 +29,28 @@ export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: 
     switch (entry.type) {
       case "address-assigned":
       case "address-kept":
-        change(entry.ips, (one) => ({ ...one, services: withOne(one.services, entry.service) }))
+        change(entry.ips, (address) => ({ ...address, services: addName(address.services, entry.service) }))
         break
       case "address-released":
-        change(entry.ips, (one) => ({ ...one, services: without(one.services, entry.service) }))
+        change(entry.ips, (address) => ({ ...address, services: removeName(address.services, entry.service) }))
         break
       case "announcement-started":
-        change(entry.ips, (one) => {
-          const known = { ...one, services: withOne(one.services, entry.service) }
-          return entry.protocol === "bgp" ? { ...known, bgp: withOne(one.bgp, by) } : { ...known, layer2: by }
+        change(entry.ips, (address) => {
+          const known = { ...address, services: addName(address.services, entry.service) }
+          return entry.protocol === "bgp" ? { ...known, bgp: addName(address.bgp, by) } : { ...known, layer2: by }
         })
         break
       case "announcement-ended":
-        if (entry.protocol === "bgp") change(entry.ips, (one) => ({ ...one, bgp: without(one.bgp, by) }))
+        if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
         // If there is a new leader, this node keeps answering until the hand-over.
-        else if (entry.to === undefined) change(entry.ips, (one) => replaceAnnouncer(one, by))
+        else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":
-        change(entry.ips, (one) => ({ ...one, layer2: by }))
+        change(entry.ips, (address) => ({ ...address, layer2: by }))
         break
       case "handed-back":
       case "handed-over":
-        change(entry.ips, (one) => replaceAnnouncer(one, by, entry.to))
+        change(entry.ips, (address) => replaceAnnouncer(address, by, entry.to))
         break
       case "session-up":
       case "session-down": {
@@ -61,7 +61,9 @@ export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: 
       case "started":
       case "stopped":
         if (entry.component === "controller") break
-        change([...addresses.keys()], (one) => replaceAnnouncer({ ...one, bgp: without(one.bgp, by) }, by))
+        change([...addresses.keys()], (address) =>
+          replaceAnnouncer({ ...address, bgp: removeName(address.bgp, by) }, by),
+        )
         for (const [key, { node }] of sessions) if (node === by) sessions.delete(key)
         break
       case "address-refused":
@@ -79,8 +81,8 @@ export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: 
   return { addresses, sessions: [...sessions.values()] }
 }
 
-const withOne = (all: readonly string[], one: string) => (all.includes(one) ? all : [...all, one])
-const without = (all: readonly string[], one: string) => all.filter((other) => other !== one)
+const addName = (names: readonly string[], name: string) => (names.includes(name) ? names : [...names, name])
+const removeName = (names: readonly string[], name: string) => names.filter((other) => other !== name)
 
 /** Replaces `node` with `to` as the layer 2 announcer. Does nothing if another node announces the address. */
 function replaceAnnouncer(address: AnnouncedAddress, node: string, to?: string): AnnouncedAddress {

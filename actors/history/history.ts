@@ -102,7 +102,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
     const entries = new HistoryBuffer(config.maxEntries, environment.random.u32().toString(36), lines)
     const file = {
       fileCharacters: characters,
-      rotateAtCharacters: rotationThreshold(config, lengthOf(entries.activeLines())),
+      rotateAtCharacters: computeRotationThreshold(config, countCharacters(entries.listActiveLines())),
     }
     return { config, entries, sessions: [], paths: [], ...file, waiting: new Map(), lastQueryId: 0 }
   },
@@ -122,7 +122,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
           context,
         )
       case "configuration-checked":
-        return write(state, [configurationEntry(message)], context)
+        return write(state, [buildConfigurationEntry(message)], context)
       case "announcement-changed": {
         const { atMs, service, inputs } = message
         const facts = recordAnnouncementFacts(atMs, service, inputs, state.view)
@@ -157,7 +157,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
   },
 }
 
-function configurationEntry({
+function buildConfigurationEntry({
   atMs,
   condition,
 }: HistoryCommand & { readonly kind: "configuration-checked" }): HistoryEntry {
@@ -186,21 +186,25 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   const { files } = state.config
   if (files === undefined) return state
   const isFull = state.fileCharacters > state.rotateAtCharacters
-  const written = isFull ? [...new Set([...state.entries.activeLines(), ...lines])] : lines
+  const written = isFull ? [...new Set([...state.entries.listActiveLines(), ...lines])] : lines
   if (isFull) files.rotate(written)
   else files.append(written)
-  const characters = lengthOf(written)
+  const characters = countCharacters(written)
   if (!isFull) return { ...state, fileCharacters: state.fileCharacters + characters }
   // The new file has no facts. Clearing `view` and `pools` makes the next decision record all of them again.
   const { view: _, pools: __, ...others } = state
-  return { ...others, fileCharacters: characters, rotateAtCharacters: rotationThreshold(state.config, characters) }
+  return {
+    ...others,
+    fileCharacters: characters,
+    rotateAtCharacters: computeRotationThreshold(state.config, characters),
+  }
 }
 
 /** Returns the rotation threshold. It leaves space for new lines even if there are many active entries. */
-const rotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
+const computeRotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
   Math.max(maxEntries * historyEntryBudgetChars, 2 * activeCharacters)
 
-const lengthOf = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
+const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 
 function read(state: EntriesState, request: ReadHistoryRequest, context: Context<Message>): EntriesState {
   const page = state.entries.read(request.query)

@@ -2,12 +2,12 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Converts Maps and Sets to tagged JSON objects, recursively. `fromTaggedJson` reverses this. */
 export function toTaggedJson(value: unknown): unknown {
-  if (value instanceof Map) return { $map: [...value].map(([key, one]) => [key, toTaggedJson(one)]) }
+  if (value instanceof Map) return { $map: [...value].map(([key, item]) => [key, toTaggedJson(item)]) }
   // All recorded Sets contain names, and their order is irrelevant.
   if (value instanceof Set) return { $set: [...value].map(String).sort() }
   if (Array.isArray(value)) return value.map(toTaggedJson)
   if (typeof value !== "object" || value === null) return value
-  return omitUndefined(Object.fromEntries(Object.entries(value).map(([name, one]) => [name, toTaggedJson(one)])))
+  return omitUndefined(Object.fromEntries(Object.entries(value).map(([name, item]) => [name, toTaggedJson(item)])))
 }
 
 export function fromTaggedJson(value: unknown): unknown {
@@ -16,5 +16,5 @@ export function fromTaggedJson(value: unknown): unknown {
   const { $map, $set } = value as { readonly $map?: unknown; readonly $set?: unknown }
   if (Array.isArray($map)) return new Map($map.map((pair) => fromTaggedJson(pair) as [unknown, unknown]))
   if (Array.isArray($set)) return new Set($set)
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, fromTaggedJson(one)]))
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, fromTaggedJson(item)]))
 }

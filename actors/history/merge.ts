@@ -32,10 +32,10 @@ export function mergeHistories(all: readonly FetchedHistory[]): readonly Sourced
  */
 export function estimateClockOffsetMs(
   nowMs: number,
-  { requestedAtMs, receivedAtMs: answeredMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
+  { requestedAtMs, receivedAtMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
 ): number {
-  if (nowMs >= requestedAtMs && nowMs <= answeredMs) return 0
-  return Math.round(nowMs - (requestedAtMs + answeredMs) / 2)
+  if (nowMs >= requestedAtMs && nowMs <= receivedAtMs) return 0
+  return Math.round(nowMs - (requestedAtMs + receivedAtMs) / 2)
 }
 
 /** Upper bound of the skew between clocks synchronized by NTP. */

@@ -90,7 +90,7 @@ function replayAnnouncement(
 ): HistoryEntry | Unchanged | undefined {
   const { atMs, service: key, protocol, ips } = entry
   const before = entry.type === "announcement-ended" ? ips : undefined
-  const inputs = facts.announcementOf(key)
+  const inputs = facts.getElectionInput(key)
   if (inputs === undefined) return undefined
   const verdict = decideService(inputs.service, inputs.endpoints, inputs.view, inputs)
   const { decision } = verdict
@@ -110,7 +110,7 @@ function replayAllocation(
   facts: FactStore,
 ): ReplayDifference["now"] | undefined {
   const { atMs, service: key } = entry
-  const inputs = facts.service(key)
+  const inputs = facts.getService(key)
   if (inputs === undefined) return undefined
   // The Service was deleted, so there is no decision to repeat.
   if (inputs === "gone") return entry
@@ -155,7 +155,7 @@ class FactStore {
   }
 
   /** Returns the recorded facts of a Service, `gone` if it was deleted, or undefined if they are missing. */
-  service(key: ServiceKey): RecordedServiceState | "gone" | undefined {
+  getService(key: ServiceKey): RecordedServiceState | "gone" | undefined {
     const fact = this.#facts.get(`service ${key}`) as RecordedServiceState | "gone" | undefined
     // A deletion depends on no other fact, and can be the first line of a history.
     return this.#isComplete || fact === "gone" ? fact : undefined
@@ -163,17 +163,17 @@ class FactStore {
 
   /** The recorded pools, sorted by name as in a compiled configuration. */
   get pools(): ReadonlyMap<string, Pool> {
-    return new Map([...this.#all<Pool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
+    return new Map([...this.#listFacts<Pool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 
-  announcementOf(key: ServiceKey): ElectionInput | undefined {
-    const facts = this.service(key)
+  getElectionInput(key: ServiceKey): ElectionInput | undefined {
+    const facts = this.getService(key)
     const speaker = this.#speaker
     if (facts === undefined || speaker === undefined) return undefined
     this.#view ??= {
       ...speaker,
       snapshot: { pools: this.pools, peers: [] },
-      nodes: new Map(this.#all<NodeFacts>("node")),
+      nodes: new Map(this.#listFacts<NodeFacts>("node")),
     }
     const view = this.#view
     if (facts === "gone") return { service: undefined, endpoints: undefined, view }
@@ -193,7 +193,7 @@ class FactStore {
     return this.#facts.get("speaker") as RecordedSpeakerState | undefined
   }
 
-  *#all<T>(kind: "node" | "pool"): Iterable<[string, T]> {
+  *#listFacts<T>(kind: "node" | "pool"): Iterable<[string, T]> {
     for (const [subject, value] of this.#facts)
       if (subject.startsWith(`${kind} `) && value !== "gone") yield [subject.slice(kind.length + 1), value as T]
   }

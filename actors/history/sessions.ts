@@ -12,16 +12,18 @@ export function buildSessionEntries(
   const changes = now.flatMap((session): HistoryEntry[] => {
     const earlier = known.get(session.name)
     known.delete(session.name)
-    const [was, is] = [earlier?.state === "established", session.state === "established"]
+    const [wasUp, isUp] = [earlier?.state === "established", session.state === "established"]
     const { sinceMs, lastError = "the session is reconnecting" } = session
     // The session may have flapped between the two reports.
-    const wasLost = was && (!is || earlier?.sinceMs !== sinceMs)
+    const wasLost = wasUp && (!isUp || earlier?.sinceMs !== sinceMs)
     return [
       ...(wasLost
         ? [{ ...getPeerFields(session), atMs: sinceMs, type: "session-down" as const, reasons: lastError }]
         : []),
-      ...(is && (!was || wasLost) ? [{ ...getPeerFields(session), atMs: sinceMs, type: "session-up" as const }] : []),
-      ...(is && session.prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0))
+      ...(isUp && (!wasUp || wasLost)
+        ? [{ ...getPeerFields(session), atMs: sinceMs, type: "session-up" as const }]
+        : []),
+      ...(isUp && session.prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0))
         ? [{ ...getPeerFields(session), atMs, type: "routes-sent" as const, routes: session.prefixesSent }]
         : []),
     ]

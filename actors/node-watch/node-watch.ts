@@ -99,7 +99,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
         state.watch = withWatchedNodes(
           state.watch,
           state.config.nodeName,
-          nodesToProbe(state.nodes),
+          listNodesToProbe(state.nodes),
           new Set(state.nodes.keys()),
         )
         scheduleEarlier(state, planProbeRound(state.watch, nowMs(context)), context)
@@ -141,7 +141,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
 }
 
 /** Returns the nodes to probe. Kubernetes has already removed NotReady nodes from all Services. */
-const nodesToProbe = (nodes: ReadonlyMap<string, NodeFacts>): readonly string[] =>
+const listNodesToProbe = (nodes: ReadonlyMap<string, NodeFacts>): readonly string[] =>
   [...nodes.values()].filter((node) => !isNotReady(node) && node.internalIPs.length > 0).map(({ name }) => name)
 
 const nowMs = (context: Context<Message>): number => context.environment.clock.monotonicMs()

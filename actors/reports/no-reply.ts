@@ -11,7 +11,7 @@ export const findSilentLeaders = (
   silentLeaders.size === 0
     ? []
     : [...services].flatMap(([service, { uid, ips }]) => {
-        const ip = ips.find((each) => silentLeaders.has(each))
+        const ip = ips.find((address) => silentLeaders.has(address))
         const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []
         return [

@@ -26,7 +26,7 @@ interface ReportsState {
   readonly statuses: ServiceStatuses
   /** The deadline for writing status objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
-  readonly neighbours: Layer2NetworkState
+  readonly networkState: Layer2NetworkState
   readonly sessions: SessionOutages
   /** The Services that had no BGP session at `sessionsCheckedMs`. */
   readonly withoutSession: readonly ServiceFinding[]
@@ -75,7 +75,7 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
     config,
     statuses: new ServiceStatuses(),
     writeByMs: undefined,
-    neighbours: initialNetworkState,
+    networkState: initialNetworkState,
     sessions: noSessionOutages,
     withoutSession: [],
     sessionsCheckedMs: Number.NEGATIVE_INFINITY,
@@ -100,9 +100,9 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
       }
       case "peers-update":
         if (!state.statuses.applyRoutes(message, context)) return state
-        return scheduleWrite(sessionsChanged(state, { peers: state.statuses.peers }, context), context)
+        return scheduleWrite(onSessionsChanged(state, { peers: state.statuses.peers }, context), context)
       case "sessions":
-        return sessionsChanged(state, { reports: message.sessions }, context)
+        return onSessionsChanged(state, { reports: message.sessions }, context)
       case "check-sessions":
         return checkSessions(state, context)
       case "write-statuses":
@@ -118,7 +118,7 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
 }
 
 /** Stores the sessions, and schedules periodic checks while one is down. */
-function sessionsChanged(
+function onSessionsChanged(
   state: ReportsState,
   changes: Parameters<typeof updateSessionOutages>[1],
   context: Context<Message>,
@@ -136,9 +136,9 @@ function checkSessions(state: ReportsState, context: Context<Message>): ReportsS
   const { services } = statuses
   const sessionsCheckedMs = context.environment.clock.monotonicMs()
   const withoutSession = services
-    ? findSessionProblems(services, (service) => statuses.peersOf(service), sessions, sessionsCheckedMs)
+    ? findSessionProblems(services, (service) => statuses.listPeers(service), sessions, sessionsCheckedMs)
     : []
-  return sessionsChanged(scheduleCheck({ ...state, sessionsCheckedMs, withoutSession }, context), {}, context)
+  return onSessionsChanged(scheduleCheck({ ...state, sessionsCheckedMs, withoutSession }, context), {}, context)
 }
 
 function scheduleWrite(state: ReportsState, context: Context<Message>): ReportsState {
@@ -157,34 +157,38 @@ function writeStatuses(state: ReportsState): ReportsState {
 }
 
 function onLayer2Event(state: ReportsState, message: Layer2Event, context: Context<Message>): ReportsState {
-  const { config, neighbours, splits } = state
-  const serviceEvent = toAddressEvent(message, config.nodeName, neighbours.handOverReason)
+  const { config, networkState, splits } = state
+  const serviceEvent = toAddressEvent(message, config.nodeName, networkState.handOverReason)
   if (serviceEvent !== undefined) recordEvent(state, serviceEvent)
   const nowMs = context.environment.clock.monotonicMs()
   return scheduleCheck(
-    { ...state, splits: recordSplitBrain(splits, message, neighbours, config.nodeName, nowMs) },
+    { ...state, splits: recordSplitBrain(splits, message, networkState, config.nodeName, nowMs) },
     context,
   )
 }
 
-function onNetworkState(state: ReportsState, neighbours: Layer2NetworkState, context: Context<Message>): ReportsState {
+function onNetworkState(
+  state: ReportsState,
+  networkState: Layer2NetworkState,
+  context: Context<Message>,
+): ReportsState {
   const { config } = state
-  const known = new Set(state.neighbours.conflicts.map(keyOf))
-  const changes = neighbours.conflicts.filter(
-    (conflict) => conflict.ownEpoch !== undefined && !known.has(keyOf(conflict)),
+  const known = new Set(state.networkState.conflicts.map(getConflictKey))
+  const changes = networkState.conflicts.filter(
+    (conflict) => conflict.ownEpoch !== undefined && !known.has(getConflictKey(conflict)),
   )
   for (const conflict of changes) {
-    const message = describeWitnessConflict(config.nodeName, neighbours.macs, conflict)
+    const message = describeWitnessConflict(config.nodeName, networkState.macs, conflict)
     recordEvent(state, { ip: conflict.ip, type: "Warning", reason: "splitBrain", message })
   }
-  return scheduleCheck({ ...state, neighbours }, context)
+  return scheduleCheck({ ...state, networkState }, context)
 }
 
-const keyOf = ({ ip, node, ownEpoch }: WitnessConflict): string => `${ip} ${node} ${ownEpoch !== undefined}`
+const getConflictKey = ({ ip, node, ownEpoch }: WitnessConflict): string => `${ip} ${node} ${ownEpoch !== undefined}`
 
 /** Records an Event on each Service that has the address. */
 function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, message }: AddressEvent): void {
-  for (const key of statuses.servicesOn(ip)) {
+  for (const key of statuses.getServicesByAddress(ip)) {
     const uid = statuses.services?.get(key)?.uid ?? ""
     const target = { key, uid, component: "metallb-speaker", gatherOn: config.nodeName }
     config.api.recordEvent({ ...target, type, reason, message })
@@ -194,8 +198,8 @@ function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, mes
 /** Schedules a check while a problem exists or is still reported. A running timer is not reset. */
 function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsState {
   if (state.isCheckScheduled) return state
-  const { splits, reported, neighbours, withoutSession, unreachable: own, startedMs, checkedMs } = state
-  const { yielded, silentLeaders, conflicts } = neighbours
+  const { splits, reported, networkState, withoutSession, unreachable: own, startedMs, checkedMs } = state
+  const { yielded, silentLeaders, conflicts } = networkState
   const contested = conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined)
   const sizes = [splits.size, yielded.length, silentLeaders.size, own.size, contested.length, withoutSession.length]
   if (reported.findings.length === 0 && sizes.every((count) => count === 0)) return state
@@ -207,18 +211,18 @@ function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsS
 
 /** Computes the findings and reports them to the controller. */
 function checkFindings(before: ReportsState, context: Context<Message>): ReportsState {
-  const { neighbours, config } = before
+  const { networkState, config } = before
   const { services } = before.statuses
   const nowMs = context.environment.clock.monotonicMs()
   const state = { ...before, checkedMs: nowMs, isCheckScheduled: false }
   // Wait for the announcer's first update.
   if (services === undefined) return scheduleCheck(state, context)
-  const splits = renewSplitBrains(state.splits, neighbours, config.nodeName, nowMs)
-  const own = findLeaderProblems(state.baselines, state.unreachable, neighbours, config.nodeName, nowMs)
+  const splits = renewSplitBrains(state.splits, networkState, config.nodeName, nowMs)
+  const own = findLeaderProblems(state.baselines, state.unreachable, networkState, config.nodeName, nowMs)
   const { baselines } = own
   const findings = [
-    ...toSplitBrainFindings(splits, services, neighbours),
-    ...findSilentLeaders(services, neighbours),
+    ...toSplitBrainFindings(splits, services, networkState),
+    ...findSilentLeaders(services, networkState),
     ...own.findings,
     ...state.withoutSession,
     // A report has a size limit. Sorting makes all speakers keep the same Services.

@@ -41,7 +41,7 @@ export class ServiceStatuses {
     for (const [key, before] of previous ?? []) {
       const after = this.#services.entries.get(key)
       this.#byAddress.update(key, before?.ips ?? [], after?.ips ?? [])
-      this.#byPrefix.update(key, prefixesOf(before), prefixesOf(after))
+      this.#byPrefix.update(key, listPrefixes(before), listPrefixes(after))
       this.#dirty.add(key)
     }
     return previous && [...previous.keys()]
@@ -63,7 +63,7 @@ export class ServiceStatuses {
   }
 
   /** Returns the keys of the Services that have the address `ip`. */
-  servicesOn(ip: string): readonly ServiceKey[] {
+  getServicesByAddress(ip: string): readonly ServiceKey[] {
     return this.#byAddress.get(ip)
   }
 
@@ -71,8 +71,8 @@ export class ServiceStatuses {
    * Returns the peers that get a prefix of the Service, whether their session is up or not. As in MetalLB, Services that share
    * a prefix have the peers of all of them.
    */
-  peersOf(service: ReportedService | undefined): PeerList {
-    const routes = prefixesOf(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
+  listPeers(service: ReportedService | undefined): PeerList {
+    const routes = listPrefixes(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
     return (this.peers ?? []).filter(({ name }) =>
       routes.some(({ peers }) => peers.length === 0 || peers.includes(name)),
     )
@@ -92,7 +92,7 @@ export class ServiceStatuses {
       const services = new Map<ServiceKey, readonly string[]>()
       const removed: ServiceKey[] = []
       for (const key of isFirst ? [...entries.keys()].sort() : dirty) {
-        const status = this.#statusOf(kind, entries.get(key))
+        const status = this.#buildStatus(kind, entries.get(key))
         if (isDeepStrictEqual(status, written.get(key))) continue
         setOrDelete(written, key, status)
         if (status === undefined) removed.push(key)
@@ -103,9 +103,9 @@ export class ServiceStatuses {
     })
   }
 
-  #statusOf(kind: Kind, service: ReportedService | undefined): readonly string[] | undefined {
+  #buildStatus(kind: Kind, service: ReportedService | undefined): readonly string[] | undefined {
     if (kind === "bgp") {
-      const names = this.peersOf(service).map(({ name }) => name)
+      const names = this.listPeers(service).map(({ name }) => name)
       return names.length === 0 ? undefined : names.sort()
     }
     // If none of the selected interfaces exists, this node answers no request.
@@ -114,5 +114,5 @@ export class ServiceStatuses {
   }
 }
 
-const prefixesOf = (service: ReportedService | undefined): readonly string[] =>
+const listPrefixes = (service: ReportedService | undefined): readonly string[] =>
   service?.bgp?.routes.map(({ prefix }) => prefix) ?? []

@@ -49,7 +49,7 @@ const reportDelayMs = ({ session: { gracefulRestart } }: PeerList[number]): numb
 /** Returns a finding for each BGP-only Service whose sessions on this node have all been down for long enough. */
 export function findSessionProblems(
   services: ReadonlyMap<ServiceKey, ReportedService>,
-  peersOf: (service: ReportedService) => PeerList,
+  listPeers: (service: ReportedService) => PeerList,
   { reports, missingSinceMs }: SessionOutages,
   nowMs: number,
 ): readonly ServiceFinding[] {
@@ -57,7 +57,7 @@ export function findSessionProblems(
   return [...services].flatMap(([service, known]): readonly ServiceFinding[] => {
     const { uid, ips, bgp, conditions } = known
     if (bgp?.bgpOnlyNodeCount === undefined) return []
-    const carrying = peersOf(known)
+    const carrying = listPeers(known)
     const present = conditions?.[reachableCondition.type]
     // If the Service already has the condition, the delay has passed on another speaker, so report at once.
     const hasCondition = present?.status === reachableCondition.status && present.reason === "NoSession"

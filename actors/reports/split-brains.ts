@@ -12,7 +12,7 @@ const maxSplits = 4096
 /** The time without new evidence after which a split brain counts as ended. */
 const expiryMs = 30_000
 
-const keyOf = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "node">): string =>
+const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "node">): string =>
   `${reason} ${ip} ${node}`
 
 /** Records a layer 2 event if it is evidence of a split brain. */
@@ -30,14 +30,14 @@ export function recordSplitBrain(
   }
   if (event.kind !== "contested" && event.kind !== "yielded") return known
   const node = event.kind === "contested" ? event.by : event.to
-  const before = known.get(keyOf({ reason: "GossipSplit", ip: event.ip, node }))
+  const before = known.get(getSplitKey({ reason: "GossipSplit", ip: event.ip, node }))
   return before === undefined || liveMembers.has(node) ? known : addSplits(known, [{ ...before, lastSeenMs: nowMs }])
 }
 
 function addSplits(known: SplitBrains, more: readonly SplitBrainRecord[]): SplitBrains {
   const splits = new Map(known)
   for (const split of more) {
-    const key = keyOf(split)
+    const key = getSplitKey(split)
     if (splits.has(key) || splits.size < maxSplits) splits.set(key, split)
   }
   return splits
@@ -57,9 +57,9 @@ export function renewSplitBrains(
       { ip, node, reason: "BothAnnounce", message: describeWitnessConflict(self, macs, conflict), lastSeenMs: nowMs },
     ]
   })
-  const left = new Set(yielded)
+  const yieldedAddresses = new Set(yielded)
   const ongoing = [...before.values()].flatMap((split) =>
-    split.reason === "GossipSplit" && left.has(split.ip) && !liveMembers.has(split.node)
+    split.reason === "GossipSplit" && yieldedAddresses.has(split.ip) && !liveMembers.has(split.node)
       ? [{ ...split, lastSeenMs: nowMs }]
       : [],
   )
@@ -72,13 +72,13 @@ export function renewSplitBrains(
 export function toSplitBrainFindings(
   known: SplitBrains,
   services: ReadonlyMap<ServiceKey, ReportedService>,
-  neighbours: Layer2NetworkState,
+  networkState: Layer2NetworkState,
 ): readonly ServiceFinding[] {
-  const yielded = new Set(neighbours.yielded)
+  const yielded = new Set(networkState.yielded)
   if (known.size === 0 && yielded.size === 0) return []
   const splits = Map.groupBy(known.values(), ({ ip }) => ip)
   return [...services].flatMap(([key, service]) => {
-    const split = service.ips.flatMap((ip) => splits.get(ip) ?? [])[0] ?? findingFromCondition(service, yielded)
+    const split = service.ips.flatMap((ip) => splits.get(ip) ?? [])[0] ?? buildFindingFromCondition(service, yielded)
     return split === undefined ? [] : [{ service: key, uid: service.uid, reason: split.reason, message: split.message }]
   })
 }
@@ -86,7 +86,7 @@ export function toSplitBrainFindings(
 /**
  * Builds a split-brain finding from the Service's condition after a restart, while this node still yields the address.
  */
-function findingFromCondition(
+function buildFindingFromCondition(
   { conditions, ips }: ReportedService,
   yielded: ReadonlySet<string>,
 ): Pick<ServiceFinding, "reason" | "message"> | undefined {

@@ -25,7 +25,7 @@ type Message = ApiMessage | { readonly kind: "reconcile" }
 interface ReceivedReport {
   readonly report: ReceivedServiceReport
   readonly atMs: number
-  readonly fresh: boolean
+  readonly isFresh: boolean
 }
 
 interface KnownService {
@@ -111,7 +111,7 @@ function onReports(
     if (!reportingNodes.has(node) && nowMs - atMs >= reportTtlMs) received.delete(node)
   for (const report of reports) {
     if (received.get(report.nodeName)?.report.renewed === report.renewed) continue
-    received.set(report.nodeName, { report, atMs: nowMs, fresh: hasListedReports })
+    received.set(report.nodeName, { report, atMs: nowMs, isFresh: hasListedReports })
   }
   state.hasListedReports = true
 }
@@ -122,7 +122,7 @@ function reconcile(state: ServiceConditionsState, context: Context<Message>): vo
     ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < reportTtlMs,
   )
   for (const kind of kinds) {
-    const services = conditionsFor(kind, state, unexpired)
+    const services = decideConditions(kind, state, unexpired)
     const before = state.lastSent.get(kind.type) ?? new Map()
     if (isDeepStrictEqual(services, before)) continue
     recordEvents(kind, state, services, before)
@@ -142,7 +142,7 @@ function recordEvents(
   if (event === undefined) return
   for (const [key, { uid, condition }] of wanted) {
     const isSet = [services.get(key)?.conditions[type], before.get(key)?.condition].some(
-      (one) => one?.status === status,
+      (known) => known?.status === status,
     )
     if (condition.status !== status || isSet) continue
     const { message } = condition
@@ -150,13 +150,13 @@ function recordEvents(
   }
 }
 
-function conditionsFor(
+function decideConditions(
   kind: ServiceConditionDefinition,
   { services }: ServiceConditionsState,
   unexpired: readonly ReceivedReport[],
 ): DesiredServiceConditions["services"] {
   const claims = Map.groupBy(
-    unexpired.flatMap(({ report: { findings }, fresh }) => findings.map((finding) => ({ ...finding, fresh }))),
+    unexpired.flatMap(({ report: { findings }, isFresh }) => findings.map((finding) => ({ ...finding, isFresh }))),
     ({ service }) => service,
   )
   const wanted = new Map<ServiceKey, { readonly uid: string; readonly condition: ServiceCondition }>()

@@ -115,13 +115,13 @@ export class AllocationSimulator {
         deferred.push(entry.facts)
         continue
       }
-      const before = this.#table.assignmentOf(key)
+      const before = this.#table.getAssignment(key)
       const verdict = this.#decide(entry.facts)
       entry.last = verdict
       entry.facts = applyVerdict(entry.facts, verdict)
       this.#reservations.retention.update(entry.facts, parseCurrentAddresses(entry.facts), pools, nowMs)
       results.push({ key, verdict })
-      if (releasesAddress(before, this.#table.assignmentOf(key))) this.#requeueWaiting()
+      if (releasesAddress(before, this.#table.getAssignment(key))) this.#requeueWaiting()
     }
     for (const facts of deferred) this.#queue.add(facts)
     return results
@@ -129,7 +129,7 @@ export class AllocationSimulator {
 
   /** Returns the controller's decision for a Service without changing the simulation. */
   preview(service: ServiceFacts): AllocationVerdict {
-    const assignment = this.#table.assignmentOf(service.key)
+    const assignment = this.#table.getAssignment(service.key)
     const verdict = this.#decide(service)
     this.#table.release(service.key)
     if (assignment !== undefined) this.#table.adopt(assignment)
@@ -152,7 +152,7 @@ export class AllocationSimulator {
 
   #decide(service: ServiceFacts): AllocationVerdict {
     this.#table.reserve(this.#reservations.takeChanges(this.#table.pools))
-    return decideAllocation(service, this.#table, this.#reservations.hintsFor(service))
+    return decideAllocation(service, this.#table, this.#reservations.getHints(service))
   }
 
   #requeueWaiting(): void {
@@ -168,12 +168,12 @@ export class AllocationSimulator {
     this.#reservations.markAllChanged()
     this.#queue.clear()
     for (const key of sortForAdoption(
-      [...this.#services].map(([key, { facts }]) => [key, { facts, last: { assignment: before.assignmentOf(key) } }]),
+      [...this.#services].map(([key, { facts }]) => [key, { facts, last: { assignment: before.getAssignment(key) } }]),
     )) {
       const facts = this.facts(key)
       if (facts === undefined) continue
       this.#queue.add(facts)
-      const assignment = before.assignmentOf(key) ?? readAssignment(facts)
+      const assignment = before.getAssignment(key) ?? readAssignment(facts)
       if (assignment !== undefined && findPools(facts, pools, assignment.addresses).ok) this.#table.adopt(assignment)
     }
   }

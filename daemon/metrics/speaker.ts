@@ -74,8 +74,8 @@ export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetric
   exportClientMetrics(to, {
     updates: metrics.updates,
     updateErrors: metrics.updateErrors,
-    loaded: metrics.configurationLoaded,
-    stale: metrics.configurationStale,
+    loaded: metrics.isConfigurationLoaded,
+    stale: metrics.isConfigurationStale,
   })
 }
 

@@ -100,7 +100,7 @@ export class AllocationTable {
     return this.#assignments.delete(key)
   }
 
-  assignmentOf(key: ServiceKey): ServiceAssignment | undefined {
+  getAssignment(key: ServiceKey): ServiceAssignment | undefined {
     return this.#assignments.get(key)
   }
 
@@ -119,7 +119,7 @@ export class AllocationTable {
       if ((groupByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size) this.adopt(assignment)
   }
 
-  counters(): ReadonlyMap<string, PoolCounters> {
-    return new Map([...this.#allocators].map(([name, allocator]) => [name, allocator.counters()]))
+  getCounters(): ReadonlyMap<string, PoolCounters> {
+    return new Map([...this.#allocators].map(([name, allocator]) => [name, allocator.getCounters()]))
   }
 }

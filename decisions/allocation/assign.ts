@@ -76,9 +76,9 @@ export function* assignFallback(
   keep: readonly Ip[] = [],
 ): AllocationSteps<GrantResult | undefined> {
   const { key } = context.service
-  const worstOf = (offer: readonly AddressCandidate[]) =>
+  const findWorst = (offer: readonly AddressCandidate[]) =>
     offer.toSorted((a, b) => compareCandidates(key, a, b)).at(-1) ?? {}
-  const [best] = offers.toSorted((a, b) => compareCandidates(key, worstOf(a), worstOf(b)))
+  const [best] = offers.toSorted((a, b) => compareCandidates(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
   const granted = yield* assignAddresses(context, [...keep, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {

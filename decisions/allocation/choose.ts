@@ -24,7 +24,7 @@ type Choice = Result<AddressGrant & { readonly method: AssignmentMethod }, Alloc
 /** The combinations of families that a Service accepts, best first. */
 type FamilyOptions = readonly (readonly Family[])[]
 
-const chosenBy = (method: AssignmentMethod, result: GrantResult): Choice =>
+const withMethod = (method: AssignmentMethod, result: GrantResult): Choice =>
   result.ok ? ok({ ...result.value, method }) : result
 
 /**
@@ -38,7 +38,7 @@ export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choi
   const requested = parseRequestedAddresses(service)
   if (!requested.ok) return requested
   if (requested.value.length > 0)
-    return chosenBy("requested-addresses", yield* assignRequested(context, family.value, requested.value))
+    return withMethod("requested-addresses", yield* assignRequested(context, family.value, requested.value))
   const names = getRequestedPools(service)
   for (const name of names) {
     const pool = pools.get(name)
@@ -47,11 +47,11 @@ export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choi
       : { kind: "pool-unknown", pool: name }
     if (refusal !== undefined) return err(refusal)
   }
-  const options = familyOptions(family.value, service)
-  const restored = yield* restore(context, names, options)
+  const options = listFamilyOptions(family.value, service)
+  const restored = yield* restoreRetained(context, names, options)
   if (restored !== undefined) return ok({ ...restored, method: "retained" })
   if (names.length === 0) return yield* chooseFromAnyPool(context, options)
-  return chosenBy("requested-pool", yield* chooseFromPools(context, names, options))
+  return withMethod("requested-pool", yield* chooseFromPools(context, names, options))
 }
 
 function* assignRequested(
@@ -73,7 +73,7 @@ function* assignRequested(
  * Returns the family combinations that a Service accepts. As in MetalLB, IPv4 comes first in a dual-stack assignment,
  * regardless of `ipFamilies`.
  */
-function familyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFamilies }: ServiceFacts): FamilyOptions {
+function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFamilies }: ServiceFacts): FamilyOptions {
   if (family !== "dual") return [[family]]
   if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]
   if (ipFamilyPolicy !== "PreferDualStack") return [] // The API server rejects such a Service.
@@ -82,7 +82,7 @@ function familyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFamilies
 }
 
 /** Assigns the retained addresses, or at least one of them. Only pools that could serve a new Service like this one count. */
-function* restore(
+function* restoreRetained(
   context: DecisionContext,
   names: readonly string[],
   options: FamilyOptions,
@@ -166,7 +166,7 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
     usable.map(({ addresses }) => addresses),
   )
   if (granted === undefined) return err({ kind: "none-available" })
-  return chosenBy(
+  return withMethod(
     granted.ok && pinned.some(({ name }) => name === granted.value.pool) ? "pinned" : "automatic",
     granted,
   )

@@ -39,7 +39,7 @@ export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePool
   return {
     pinned: usable
       .filter((pool) => isPinnedTo(pool, service))
-      .sort((a, b) => priorityRank(a) - priorityRank(b) || (a.name < b.name ? -1 : 1)),
+      .sort((a, b) => getPriorityRank(a) - getPriorityRank(b) || (a.name < b.name ? -1 : 1)),
     open: usable.filter(({ allocation }) => allocation === undefined),
     skipped,
   }
@@ -56,7 +56,7 @@ export const isAutoAssignable = (pool: Pool, service: ServiceIdentity): boolean 
   (pool.allocation === undefined || isPinnedTo(pool, service))
 
 /** Returns the sort key of a pool: lower positive priorities first; zero, unset and negative ones last. */
-function priorityRank({ allocation }: Pool): number {
+function getPriorityRank({ allocation }: Pool): number {
   const priority = allocation?.priority ?? 0
   return priority > 0 ? priority : Number.MAX_SAFE_INTEGER
 }

@@ -84,9 +84,11 @@ export function needsConditionWrite(
 
 function buildAssigned(service: ServiceFacts, pool: Pool, names: string, ingress: readonly string[]): ServiceCondition {
   const rule = findAssignmentRule(service, pool)
-  const [one] = ingress.flatMap((ip) => parseIp(ip) ?? [])
+  const [address] = ingress.flatMap((ip) => parseIp(ip) ?? [])
   const missing =
-    canAddFamily(service, ingress) && one !== undefined ? `; ${describeShortage(pool, getOtherFamily(one))}` : ""
+    canAddFamily(service, ingress) && address !== undefined
+      ? `; ${describeShortage(pool, getOtherFamily(address))}`
+      : ""
   return {
     status: "True",
     reason: rule,

@@ -6,15 +6,15 @@ import { TombstoneMap } from "./tombstone-map.ts"
  */
 export class FreeAddressIndex {
   readonly #last: bigint
-  readonly #usable: (number: bigint) => boolean
+  readonly #isUsable: (number: bigint) => boolean
   readonly #taken = new TombstoneMap<bigint, true>()
   readonly #holes = new Heap()
   #next: bigint
 
-  constructor(first: bigint, last: bigint, usable: (number: bigint) => boolean) {
+  constructor(first: bigint, last: bigint, isUsable: (number: bigint) => boolean) {
     this.#next = first
     this.#last = last
-    this.#usable = usable
+    this.#isUsable = isUsable
   }
 
   take(number: bigint): void {
@@ -22,15 +22,15 @@ export class FreeAddressIndex {
   }
 
   free(number: bigint): void {
-    if (this.#taken.delete(number) && number < this.#next && this.#usable(number)) this.#holes.add(number)
+    if (this.#taken.delete(number) && number < this.#next && this.#isUsable(number)) this.#holes.add(number)
   }
 
-  lowest(): bigint | undefined {
+  findLowest(): bigint | undefined {
     for (let hole = this.#holes.min(); hole !== undefined; hole = this.#holes.min()) {
       if (!this.#taken.has(hole)) return hole
       this.#holes.removeMin() // It was taken again after its release.
     }
-    while (this.#next <= this.#last && (this.#taken.has(this.#next) || !this.#usable(this.#next))) this.#next++
+    while (this.#next <= this.#last && (this.#taken.has(this.#next) || !this.#isUsable(this.#next))) this.#next++
     return this.#next <= this.#last ? this.#next : undefined
   }
 }

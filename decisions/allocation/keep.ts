@@ -34,19 +34,19 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
   const current = matchFamilies(context, present, wanted.ok ? wanted.value : undefined)
   if (!wanted.ok) {
     addUnknownFamily(context, wanted.error)
-    return settled({ state: "waiting", ingress: present, isWaitingForRelease: false })
+    return settle({ state: "waiting", ingress: present, isWaitingForRelease: false })
   }
   if (current === undefined) return { kind: "needs" }
 
   const pool = yield* readopt(context, current)
   const requested = parseRequestedAddresses(service)
   const wantedPool = getRequestedPool(service)
-  const movesPool =
+  const isMovingPool =
     pool !== undefined &&
     wantedPool !== "" &&
     pool.split(",").some((name) => !getRequestedPools(service).includes(name))
-  if (movesPool) reasons.push({ kind: "other-pool-requested", pool: wantedPool, current: pool })
-  const isUnchanged = pool !== undefined && !movesPool
+  if (isMovingPool) reasons.push({ kind: "other-pool-requested", pool: wantedPool, current: pool })
+  const isUnchanged = pool !== undefined && !isMovingPool
   if (!requested.ok) {
     reasons.push({ kind: "request-invalid", error: requested.error })
     addWarningEvent(
@@ -54,9 +54,9 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
       "LoadBalancerFailed",
       `invalid requested loadbalancer IPs: ${describeAllocationRefusal(requested.error)}`,
     )
-    if (isUnchanged) return settled({ state: "waiting", ingress: current, pool, isWaitingForRelease: false })
+    if (isUnchanged) return settle({ state: "waiting", ingress: current, pool, isWaitingForRelease: false })
     yield { kind: "release", key: service.key }
-    return settled({ state: "waiting", ingress: [], isWaitingForRelease: false })
+    return settle({ state: "waiting", ingress: [], isWaitingForRelease: false })
   }
   if (!isUnchanged) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
@@ -66,12 +66,12 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
     addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(requested.value)}`)
-    return settled({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
+    return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
   reasons.push({ kind: "kept", addresses: current, pool })
   addAddressInUseReasons(context, current)
   if (canAddFamily(service, current)) return { kind: "holds", addresses: current, pool }
-  return settled({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
+  return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
 
 /** Requests the Service's current addresses again. Returns the pool's name, or undefined if it cannot keep them. */
@@ -85,7 +85,7 @@ function* readopt(context: DecisionContext, addresses: readonly Ip[]): Allocatio
   return undefined
 }
 
-const settled = (conclusion: AllocationResult): KeepAddressesResult => ({ kind: "settled", conclusion })
+const settle = (conclusion: AllocationResult): KeepAddressesResult => ({ kind: "settled", conclusion })
 
 /** Returns the current addresses if they match the Service's IP families. */
 function matchFamilies(
@@ -114,10 +114,10 @@ function matchFamilies(
 function addUnknownFamily(context: DecisionContext, error: IpFamilyError): void {
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
-  const of = `${quoteGoList(clusterIPs)} ${clusterIPs[0] ?? ""}`
+  const addresses = `${quoteGoList(clusterIPs)} ${clusterIPs[0] ?? ""}`
   addWarningEvent(
     context,
     "noclusterIPsIPFamily",
-    `Failed to retrieve ClusterIPs IPFamily for ${of}: ${describeAllocationRefusal(error)}`,
+    `Failed to retrieve ClusterIPs IPFamily for ${addresses}: ${describeAllocationRefusal(error)}`,
   )
 }

@@ -114,13 +114,13 @@ export function buildVerdict(
       annotations,
       condition,
       hasChanged,
-      events: [...events, ...reasons.flatMap(warningFor), ...deprecations(service, hasChanged)],
+      events: [...events, ...reasons.flatMap(toWarningEvents), ...buildDeprecationEvents(service, hasChanged)],
     },
     reasons,
   }
 }
 
-function warningFor(reason: AllocationReason): readonly PendingEvent[] {
+function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
   if (reason.kind === "address-in-use")
     return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
   if (reason.kind !== "not-probed" || reason.cause !== "timed-out") return []
@@ -131,7 +131,7 @@ function warningFor(reason: AllocationReason): readonly PendingEvent[] {
  * Returns the warnings about deprecated annotations. There are none unless the Service changes, or every reconcile
  * would repeat them.
  */
-const deprecations = ({ annotations }: ServiceFacts, hasChanged: boolean): readonly PendingEvent[] =>
+const buildDeprecationEvents = ({ annotations }: ServiceFacts, hasChanged: boolean): readonly PendingEvent[] =>
   Object.keys(hasChanged ? annotations : {})
     .filter((key) => key.startsWith(deprecatedAnnotationPrefix))
     .map((key) => ({

@@ -9,7 +9,7 @@ export interface PendingWrite {
   readonly uid: string
   readonly desired: DesiredServiceStatus
   /** True once the API server has accepted the write. */
-  readonly written: boolean
+  readonly isWritten: boolean
   /** Resource versions known to precede the write. */
   readonly basedOn: readonly string[]
   /** Statuses that the watch may still show: the one before the decision, and those of earlier writes. */
@@ -20,7 +20,8 @@ export interface PendingWrite {
 export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
-const same = (a: readonly string[], b: readonly string[]) => a.length === b.length && a.every((ip, i) => ip === b[i])
+const isSameList = (a: readonly string[], b: readonly string[]) =>
+  a.length === b.length && a.every((ip, i) => ip === b[i])
 
 /**
  * Returns true if `facts` precede the write. After a successful write, any unknown resource version is newer. Before
@@ -29,7 +30,7 @@ const same = (a: readonly string[], b: readonly string[]) => a.length === b.leng
 export function isWritePending(pendingWrite: PendingWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false
   if (pendingWrite.basedOn.includes(facts.resourceVersion)) return true
-  return !pendingWrite.written && pendingWrite.baseIngresses.some((base) => same(getIngressIps(facts), base))
+  return !pendingWrite.isWritten && pendingWrite.baseIngresses.some((base) => isSameList(getIngressIps(facts), base))
 }
 
 /** Returns the Service as it will be after the write. */
@@ -55,16 +56,16 @@ export function buildDesiredStatus(
   facts: ServiceFacts,
   effective: ServiceFacts,
   outcome: AllocationOutcome,
-  stale: boolean,
+  isStale: boolean,
 ): DesiredServiceStatus | undefined {
-  const decided = Object.hasOwn(outcome.annotations, poolAnnotation)
-  const pool = decided ? outcome.annotations[poolAnnotation] : effective.annotations[poolAnnotation]
+  const hasDecidedPool = Object.hasOwn(outcome.annotations, poolAnnotation)
+  const pool = hasDecidedPool ? outcome.annotations[poolAnnotation] : effective.annotations[poolAnnotation]
   const { ingress, condition, isWaitingForRelease } = outcome
-  const unchanged =
+  const isUnchanged =
     pool === facts.annotations[poolAnnotation] &&
-    same(getIngressIps(facts), ingress) &&
+    isSameList(getIngressIps(facts), ingress) &&
     !needsConditionWrite(facts, condition, isWaitingForRelease)
-  if (unchanged && !stale) return undefined
+  if (isUnchanged && !isStale) return undefined
   return { ingress, annotations: { [poolAnnotation]: pool }, conditions: { [addressAssignedConditionType]: condition } }
 }
 

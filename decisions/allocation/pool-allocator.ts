@@ -67,8 +67,8 @@ export class PoolAllocator {
     this.#available = countPoolCapacity(pool)
     this.#blocks = listAssignableRanges(pool).map((block) => {
       const { first, last } = block
-      const usable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggyAddress(number, block.family))
-      return { family: block.family, first, last, space: new FreeAddressIndex(first, last, usable) }
+      const isUsable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggyAddress(number, block.family))
+      return { family: block.family, first, last, space: new FreeAddressIndex(first, last, isUsable) }
     })
   }
 
@@ -76,7 +76,7 @@ export class PoolAllocator {
     return this.#assignments
   }
 
-  counters(): PoolCounters {
+  getCounters(): PoolCounters {
     return { assigned: { ...this.#assigned }, available: { ...this.#available } }
   }
 
@@ -118,30 +118,30 @@ export class PoolAllocator {
   ): Result<readonly Ip[], AllocationRefusal> {
     const before = this.#assignments.get(terms.key)
     this.release(terms.key) // The search treats the Service's own addresses as free.
-    const found = families.flatMap((family) => this.#lowest(terms, family) ?? [])
-    const refusal = found.length < families.length ? this.#exhausted(terms, families) : undefined
+    const found = families.flatMap((family) => this.#findLowest(terms, family) ?? [])
+    const refusal = found.length < families.length ? this.#buildExhaustedRefusal(terms, families) : undefined
     if (before !== undefined) this.#record(before.terms, before.addresses)
     return refusal === undefined ? this.assign(terms, [...keep, ...found], options) : err(refusal)
   }
 
-  #exhausted(terms: SharingConstraints, wanted: readonly Family[]): AllocationRefusal {
-    const best = { ipv4: this.#bestCandidate(terms, "ipv4"), ipv6: this.#bestCandidate(terms, "ipv6") }
+  #buildExhaustedRefusal(terms: SharingConstraints, wanted: readonly Family[]): AllocationRefusal {
+    const best = { ipv4: this.#findBestCandidate(terms, "ipv4"), ipv6: this.#findBestCandidate(terms, "ipv6") }
     const free = (["ipv4", "ipv6"] as const).filter((family) => best[family] !== undefined)
     const fallback = wanted.flatMap((family) => best[family] ?? [])
     const refusal = { kind: "pool-exhausted", pool: this.pool.name, wanted, free } as const
     return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
   }
 
-  #bestCandidate(terms: SharingConstraints, family: Family): AddressCandidate | undefined {
-    const lowest = this.#lowest(terms, family)
-    if (lowest !== undefined) return { address: lowest }
+  #findBestCandidate(terms: SharingConstraints, family: Family): AddressCandidate | undefined {
+    const findLowest = this.#findLowest(terms, family)
+    if (findLowest !== undefined) return { address: findLowest }
     let best: AddressCandidate | undefined
     for (const candidate of this.#reservations.values()) {
       const { address, probe } = candidate
       if (getIpFamily(address) !== family || probe?.kind === "conflict") continue
       const order =
         best && (compareCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
-      if ((order ?? -1) < 0 && !this.#checkSharing(terms, address) && this.#blockOf(address, ipToNumber(address)))
+      if ((order ?? -1) < 0 && !this.#checkSharing(terms, address) && this.#findBlock(address, ipToNumber(address)))
         best = candidate
     }
     return best
@@ -167,7 +167,7 @@ export class PoolAllocator {
   /** Marks an address as taken while it is assigned or reserved. Returns false if it is excluded. */
   #updateFreeSpace(address: Ip): boolean {
     const number = ipToNumber(address)
-    const space = this.#blockOf(address, number)?.space
+    const space = this.#findBlock(address, number)?.space
     const { retention, knownUse, probe } = this.#reservations.get(address) ?? {}
     if (this.#used.has(address) || retention || knownUse || probe?.kind === "conflict") space?.take(number)
     else space?.free(number)
@@ -218,18 +218,18 @@ export class PoolAllocator {
     { sharing, backend }: Pick<SharingConstraints, "sharing" | "backend">,
   ): void {
     if (used.sharing !== "") {
-      const terms = termsKey(used)
-      const among = this.#shared.get(terms)
-      among?.delete(address)
-      if (among?.size === 0) this.#shared.delete(terms)
+      const terms = getTermsKey(used)
+      const addresses = this.#shared.get(terms)
+      addresses?.delete(address)
+      if (addresses?.size === 0) this.#shared.delete(terms)
     }
     used.sharing = sharing
     used.backend = backend
     if (sharing === "") return
-    const terms = termsKey(used)
-    const among = this.#shared.get(terms)
-    if (among === undefined) this.#shared.set(terms, new Set([address]))
-    else among.add(address)
+    const terms = getTermsKey(used)
+    const addresses = this.#shared.get(terms)
+    if (addresses === undefined) this.#shared.set(terms, new Set([address]))
+    else addresses.add(address)
   }
 
   #checkSharing(terms: SharingConstraints, address: Ip): AllocationRefusal | undefined {
@@ -247,18 +247,18 @@ export class PoolAllocator {
     return undefined
   }
 
-  #lowest(terms: SharingConstraints, family: Family): Ip | undefined {
-    const sharable = terms.sharing === "" ? undefined : this.#shared.get(termsKey(terms))
+  #findLowest(terms: SharingConstraints, family: Family): Ip | undefined {
+    const sharable = terms.sharing === "" ? undefined : this.#shared.get(getTermsKey(terms))
     for (const block of this.#blocks) {
       if (block.family !== family) continue
-      let lowest = block.space.lowest()
+      let findLowest = block.space.findLowest()
       for (const address of sharable ?? []) {
         if (getIpFamily(address) !== family) continue
         const number = ipToNumber(address)
-        if (number < block.first || number > block.last || (lowest !== undefined && number > lowest)) continue
-        if (this.#checkSharing(terms, address) === undefined) lowest = number
+        if (number < block.first || number > block.last || (findLowest !== undefined && number > findLowest)) continue
+        if (this.#checkSharing(terms, address) === undefined) findLowest = number
       }
-      if (lowest !== undefined) return ipFromNumber(lowest, family)
+      if (findLowest !== undefined) return ipFromNumber(findLowest, family)
     }
     return undefined
   }
@@ -267,15 +267,15 @@ export class PoolAllocator {
     const number = ipToNumber(address)
     if (this.pool.avoidBuggyIPs && isBuggyAddress(number, getIpFamily(address))) return false
     return (
-      this.#blockOf(address, number) !== undefined || this.pool.blocks.some((block) => prefixContains(block, address))
+      this.#findBlock(address, number) !== undefined || this.pool.blocks.some((block) => prefixContains(block, address))
     )
   }
 
-  #blockOf(address: Ip, number: bigint): Block | undefined {
+  #findBlock(address: Ip, number: bigint): Block | undefined {
     const family = getIpFamily(address)
     return this.#blocks.find((b) => b.family === family && b.first <= number && number <= b.last)
   }
 }
 
-const termsKey = ({ sharing, backend }: Pick<SharingConstraints, "sharing" | "backend">): string =>
+const getTermsKey = ({ sharing, backend }: Pick<SharingConstraints, "sharing" | "backend">): string =>
   JSON.stringify([sharing, backend])

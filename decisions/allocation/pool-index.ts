@@ -17,24 +17,24 @@ const indexes = new WeakMap<Pools, Readonly<Record<Family, readonly Range[]>>>()
 /** Returns the pool that contains all these addresses, if any. Respects `avoidBuggyIPs`. */
 export function findPool(pools: Pools, addresses: readonly Ip[]): Pool | undefined {
   const [first, ...others] = addresses
-  const owner = first && ownerOf(pools, first)
-  return owner && others.every((address) => ownerOf(pools, address) === owner) ? owner : undefined
+  const owner = first && findOwner(pools, first)
+  return owner && others.every((address) => findOwner(pools, address) === owner) ? owner : undefined
 }
 
 /** Groups addresses by the pool that contains them. Returns undefined if one of them is in no pool. */
 export function groupByPool(pools: Pools, addresses: readonly Ip[]): ReadonlyMap<Pool, readonly Ip[]> | undefined {
   const byPool = new Map<Pool, readonly Ip[]>()
   for (const address of addresses) {
-    const pool = ownerOf(pools, address)
+    const pool = findOwner(pools, address)
     if (pool === undefined) return undefined
     byPool.set(pool, [...(byPool.get(pool) ?? []), address])
   }
   return byPool
 }
 
-function ownerOf(pools: Pools, address: Ip): Pool | undefined {
+function findOwner(pools: Pools, address: Ip): Pool | undefined {
   const family = getIpFamily(address)
-  const ranges = indexOf(pools)[family]
+  const ranges = getIndex(pools)[family]
   const number = ipToNumber(address)
   let [low, high] = [0, ranges.length]
   while (low < high) {
@@ -47,7 +47,7 @@ function ownerOf(pools: Pools, address: Ip): Pool | undefined {
   return range.pool.avoidBuggyIPs && isBuggyAddress(number, family) ? undefined : range.pool
 }
 
-function indexOf(pools: Pools): Readonly<Record<Family, readonly Range[]>> {
+function getIndex(pools: Pools): Readonly<Record<Family, readonly Range[]>> {
   const known = indexes.get(pools)
   if (known !== undefined) return known
   const index: Record<Family, Range[]> = { ipv4: [], ipv6: [] }

@@ -13,11 +13,11 @@ export const deprecatedAnnotationPrefix = "metallb.universe.tf"
 /**
  * Reads a MetalLB annotation. The current prefix takes precedence over the deprecated one, even with an empty value.
  */
-const annotation = ({ annotations }: ServiceFacts, name: string): string =>
+const readAnnotation = ({ annotations }: ServiceFacts, name: string): string =>
   annotations[`metallb.io/${name}`] ?? annotations[`${deprecatedAnnotationPrefix}/${name}`] ?? ""
 
 /** Returns the value of `metallb.io/address-pool`, or an empty string. */
-export const getRequestedPool = (service: ServiceFacts): string => annotation(service, "address-pool")
+export const getRequestedPool = (service: ServiceFacts): string => readAnnotation(service, "address-pool")
 
 /** Returns the names of the requested pools: none, one, or two if the annotation has the form `a,b`. */
 export function getRequestedPools(service: ServiceFacts): readonly string[] {
@@ -45,7 +45,7 @@ export function getValidRequestedAddresses(service: ServiceFacts): readonly Ip[]
 
 /** Parses `metallb.io/loadBalancerIPs` or `spec.loadBalancerIP`. The list is empty if neither is set. */
 export function parseRequestedAddresses(service: ServiceFacts): Result<readonly Ip[], AddressRequestError> {
-  const text = annotation(service, "loadBalancerIPs")
+  const text = readAnnotation(service, "loadBalancerIPs")
   const inSpec = service.loadBalancerIP ?? ""
   if (text !== "" && inSpec !== "") return err({ kind: "requested-twice" })
   if (text === "") {
@@ -93,7 +93,7 @@ export function getSharingConstraints(service: ServiceFacts): SharingConstraints
   return {
     key: service.key,
     ports: service.ports.map(({ protocol, port }) => `${protocol}/${port}`),
-    sharing: annotation(service, "allow-shared-ip"),
+    sharing: readAnnotation(service, "allow-shared-ip"),
     // With the Local policy, all Services on an address must have their Pods on the same nodes.
     backend: service.externalTrafficPolicy === "Local" ? selector.map(([k, v]) => `${k}=${v}`).join(",") : "",
   }

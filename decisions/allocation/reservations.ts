@@ -66,7 +66,7 @@ export class Reservations {
     this.#changed.add(address)
   }
 
-  hintsFor(service: ServiceFacts): AllocationHints {
+  getHints(service: ServiceFacts): AllocationHints {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, string>()
     for (const address of [
@@ -74,7 +74,7 @@ export class Reservations {
       ...getValidRequestedAddresses(service),
       ...parseCurrentAddresses(service),
     ]) {
-      const use = this.#knownUseOf(address, service.key)
+      const use = this.#findKnownUse(address, service.key)
       if (use !== undefined) knownUses.set(address, use)
     }
     return omitUndefined({ retained, knownUses: knownUses.size > 0 ? knownUses : undefined })
@@ -101,7 +101,7 @@ export class Reservations {
       if (name === undefined) continue
       const reservation: Reservation = omitUndefined({
         retention: this.retention.byAddress.get(address)?.[0],
-        knownUse: this.#knownUseOf(address),
+        knownUse: this.#findKnownUse(address),
         probe: this.#probes.get(address),
       })
       byPool.set(name, (byPool.get(name) ?? new Map<Ip, Reservation>()).set(address, reservation))
@@ -110,7 +110,7 @@ export class Reservations {
     return byPool
   }
 
-  #knownUseOf(address: Ip, exceptSource?: string): string | undefined {
+  #findKnownUse(address: Ip, exceptSource?: string): string | undefined {
     for (const source of this.#sourcesByAddress.get(address) ?? [])
       if (source !== exceptSource) return this.#usesBySource.get(source)?.get(address)
     return undefined

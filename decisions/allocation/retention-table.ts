@@ -89,11 +89,11 @@ export class RetentionTable {
       this.#replacements.delete(key)
       this.#set(key, { addresses })
     }
-    const ageMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
+    const getAgeMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
     let bytes = 0
-    for (const [key, record] of [...this.#records].sort(([, a], [, b]) => ageMs(a) - ageMs(b))) {
+    for (const [key, record] of [...this.#records].sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))) {
       bytes += formatAddressRecord(key, record).length
-      const isExpired = ageMs(record) >= this.retentionMs
+      const isExpired = getAgeMs(record) >= this.retentionMs
       if (!isExpired && bytes <= maxRecordBytes) continue
       if (!isExpired) this.evictions++
       this.#set(key, undefined)

@@ -73,11 +73,12 @@ export function decideBgp(
       advertisements: covering.map(({ name }) => name),
     })
   }
-  const overlapping = pairs(advertisements).filter((pair) => canOverlap(...pair, pool))
-  const between = localPrefConflict(overlapping)
+  const overlapping = listPairs(advertisements).filter((pair) => canOverlap(...pair, pool))
+  const between = findLocalPrefConflict(overlapping)
   if (between !== undefined) return withhold("conflictingAdvertisements", { rule: "conflicting-local-pref", between })
-  const stated = attributeConflict(overlapping)
-  if (stated !== undefined) return withhold("conflictingAdvertisements", { rule: "conflicting-attribute", ...stated })
+  const conflict = findAttributeConflict(overlapping)
+  if (conflict !== undefined)
+    return withhold("conflictingAdvertisements", { rule: "conflicting-attribute", ...conflict })
 
   const reason = findIneligibleReason(view, me)
   if (reason !== undefined) return withhold(withdrawalReasons[reason], { rule: "node-ineligible", reason })
@@ -88,14 +89,14 @@ export function decideBgp(
     return withhold("noLocalEndpoints", { rule: "no-local-endpoints" })
   }
   if (serving.length === 0) return withhold("noEndpoints", { rule: "no-endpoints" })
-  const readyOn = hasLocalTrafficPolicy(service) ? replacementFor(serving, advertisements, view) : undefined
+  const readyOn = hasLocalTrafficPolicy(service) ? findReplacementNode(serving, advertisements, view) : undefined
   if (readyOn !== undefined) return withhold("noLocalEndpoints", { rule: "only-terminating-endpoints", readyOn })
 
   const perAdvertisement = advertisements.map((advertisement) => ({
     advertisement,
     routes: ips
       .filter((ip) => (advertisement.family ?? getIpFamily(ip)) === getIpFamily(ip))
-      .map((ip) => routeOf(ip, advertisement)),
+      .map((ip) => buildRoute(ip, advertisement)),
   }))
   return {
     decision: { kind: "announce", routes: perAdvertisement.flatMap(({ routes }) => routes) },
@@ -111,7 +112,7 @@ export function decideBgp(
  * Returns a node that advertises the Service with a ready endpoint, if this node has only terminating ones. Without such
  * a node, this one keeps advertising, as in MetalLB.
  */
-function replacementFor(
+function findReplacementNode(
   serving: readonly Endpoint[],
   advertisements: readonly BGPAdvertisement[],
   view: ClusterView,
@@ -134,7 +135,7 @@ function withhold(reason: WithdrawalReason, cause: BgpReason): Verdict<BgpDecisi
   return { decision: { kind: "withhold", reason }, reasons: [cause] }
 }
 
-function routeOf(ip: Ip, advertisement: BGPAdvertisement): AdvertisedRoute {
+function buildRoute(ip: Ip, advertisement: BGPAdvertisement): AdvertisedRoute {
   const { aggregationLength, aggregationLengthV6, localPref, communities, med, prepend, peers } = advertisement
   const length = getIpFamily(ip) === "ipv4" ? aggregationLength : aggregationLengthV6
   return {
@@ -149,7 +150,7 @@ function routeOf(ip: Ip, advertisement: BGPAdvertisement): AdvertisedRoute {
 
 type Pair = readonly [BGPAdvertisement, BGPAdvertisement]
 
-const pairs = (advertisements: readonly BGPAdvertisement[]): Pair[] =>
+const listPairs = (advertisements: readonly BGPAdvertisement[]): Pair[] =>
   advertisements.flatMap((a, i) => advertisements.slice(i + 1).map((b): Pair => [a, b]))
 
 /** Returns true if two advertisements of this node can send the same prefix to the same peer. */
@@ -168,7 +169,7 @@ function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: Pool): boole
  * Returns the first pair with conflicting LOCAL_PREF. Validation rejects pairs that always conflict; this finds those
  * that conflict only on a Service that both select.
  */
-function localPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
+function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
   const found = overlapping.find(([a, b]) => a.localPref !== b.localPref)
   if (found === undefined) return undefined
   const [a, b] = found
@@ -179,16 +180,16 @@ function localPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, L
 }
 
 /** Returns the first pair with a conflicting MED or prepend. An unset attribute conflicts with none. */
-function attributeConflict(
+function findAttributeConflict(
   overlapping: readonly Pair[],
 ): { readonly attribute: Attribute; readonly between: readonly [AttributeValue, AttributeValue] } | undefined {
-  const attributes: readonly (readonly [Attribute, (one: BGPAdvertisement) => number | undefined])[] = [
+  const attributes: readonly (readonly [Attribute, (advertisement: BGPAdvertisement) => number | undefined])[] = [
     ["MED", ({ med }) => med],
     ["AS path prepend", ({ prepend }) => prepend],
   ]
-  for (const [attribute, valueOf] of attributes)
+  for (const [attribute, getValue] of attributes)
     for (const [a, b] of overlapping) {
-      const [left, right] = [valueOf(a), valueOf(b)]
+      const [left, right] = [getValue(a), getValue(b)]
       if (left === undefined || right === undefined || left === right) continue
       const between = [
         { advertisement: a.name, value: left },

@@ -34,10 +34,10 @@ export interface ElectionPrecedence {
 export function rankCandidates(
   nodes: Iterable<string>,
   ip: Ip,
-  scoreOf: (node: string) => number,
+  getScore: (node: string) => number,
   precedence: ElectionPrecedence = {},
 ): readonly RankedCandidate[] {
-  return [...new Set(nodes)].map((node) => toRankedCandidate(node, ip, scoreOf(node), precedence)).sort(compareRanked)
+  return [...new Set(nodes)].map((node) => toRankedCandidate(node, ip, getScore(node), precedence)).sort(compareRanked)
 }
 
 /** Computes the sort key of one node. */

@@ -15,29 +15,32 @@ export interface NodeEligibility {
 export function selectCandidates(
   checked: readonly NodeEligibility[],
   withoutDrainSupport: ReadonlySet<string>,
-  firstOf: (nodes: readonly string[]) => string | undefined,
+  findLeader: (nodes: readonly string[]) => string | undefined,
 ): { readonly candidates: readonly string[]; readonly reasons: Layer2Reason[] } {
   const eligible = checked.flatMap(({ node, reason }) => (reason === undefined ? [node] : []))
-  const dropped = (without?: string): Layer2Reason[] =>
+  const listExclusions = (without?: string): Layer2Reason[] =>
     checked.flatMap(({ node, reason }) =>
       reason === undefined || node === without ? [] : [{ rule: "candidate-excluded", node, reason } as const],
     )
   const drained = new Map(checked.flatMap(({ node, reason }) => (isIgnoredByMetallb(reason) ? [[node, reason]] : [])))
   const incompatibleNodes = eligible.filter((node) => withoutDrainSupport.has(node))
   const first =
-    incompatibleNodes.length === 0 || drained.size === 0 ? undefined : firstOf([...eligible, ...drained.keys()])
+    incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
-  if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: dropped() }
+  if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
   if (incompatibleNodes.length === eligible.length && allowsHandOver(drainReason)) {
     return {
       candidates: [first],
-      reasons: [...dropped(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
+      reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
   const passed = incompatibleNodes.map(
     (node): Layer2Reason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
-  return { candidates: eligible.filter((node) => !withoutDrainSupport.has(node)), reasons: [...dropped(), ...passed] }
+  return {
+    candidates: eligible.filter((node) => !withoutDrainSupport.has(node)),
+    reasons: [...listExclusions(), ...passed],
+  }
 }
 
 /** Returns true for exclusions that MetalLB's speakers ignore. They do notice a shutdown, through gossip. */

@@ -68,52 +68,52 @@ export function computeFailoverRank(
   const nodes = listConsideredNodes(view, speakers, scope).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
-  const fitBy = (clusterView: ClusterView): readonly string[] =>
+  const listEligible = (clusterView: ClusterView): readonly string[] =>
     nodes.filter((node) => findExclusionIfAlive(node, { ...context, view: clusterView }) === undefined)
-  const fit = fitBy(view)
+  const eligible = listEligible(view)
   const { claims, spread } = getElectionPrecedence(election.ip, policies)
   const spreadOnly: ElectionPrecedence = { ...(spread && { spread }) }
-  const inOrder = (precedence: ElectionPrecedence, among = fit): readonly string[] =>
+  const rank = (precedence: ElectionPrecedence, among = eligible): readonly string[] =>
     rankCandidates(among, election.ip, (node) => computePreferenceScore(node, advertisements), {
       ...preferred,
       ...precedence,
     }).map(({ node }) => node)
   // If no speaker is dead, the election has ranked the same nodes already.
   const elected = election.candidates.map(({ node }) => node)
-  const isElected = view.withoutDrainSupport === undefined && fit.length === elected.length
-  const order = isElected ? elected : inOrder({ ...spreadOnly, ...(claims && { claims }) })
-  const inElection = aheadIn(order, me, speakers)
+  const isElected = view.withoutDrainSupport === undefined && eligible.length === elected.length
+  const order = isElected ? elected : rank({ ...spreadOnly, ...(claims && { claims }) })
+  const inElection = listAhead(order, me, speakers)
   // A member behind a partition has not seen this node's `sticky` claim. Use an order that both sides can compute:
   // without the claim, and with only the first node of `spread`.
   const withoutOwnClaim: ElectionPrecedence = {
     ...(spread && { spread: spread.slice(0, 1) }),
     ...(claims && { claims: new Map([...claims].filter(([node]) => node !== me)) }),
   }
-  const orderWithoutClaim = claims?.has(me) || spread ? inOrder(withoutOwnClaim) : order
+  const orderWithoutClaim = claims?.has(me) || spread ? rank(withoutOwnClaim) : order
   const ahead = [
     ...inElection,
-    ...aheadIn(orderWithoutClaim, me, speakers).filter((node) => !inElection.includes(node) && !speakers.has(node)),
+    ...listAhead(orderWithoutClaim, me, speakers).filter((node) => !inElection.includes(node) && !speakers.has(node)),
   ]
   const { drained, ...undrained } = view
-  const orderWithoutDrains = drained === undefined ? orderWithoutClaim : inOrder(withoutOwnClaim, fitBy(undrained))
-  const aheadWithStaleGossip = aheadIn(orderWithoutDrains, me, speakers).filter((node) => !ahead.includes(node))
-  const coveringOf = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
+  const orderWithoutDrains = drained === undefined ? orderWithoutClaim : rank(withoutOwnClaim, listEligible(undrained))
+  const aheadWithStaleGossip = listAhead(orderWithoutDrains, me, speakers).filter((node) => !ahead.includes(node))
+  const listCovering = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {
-    const interfaces = mergeInterfaces(coveringOf(name))
+    const interfaces = mergeInterfaces(listCovering(name))
     return interfaces === "all" ? [] : [[name, interfaces] as const]
   })
   return {
     ips: scope.shared?.ips ?? ips,
-    interfaces: mergeInterfaces(filterBySubnet(coveringOf(me), context)),
+    interfaces: mergeInterfaces(filterBySubnet(listCovering(me), context)),
     ahead,
     ...(elected.indexOf(me) > maxLiveSpeakersAhead && { isDistant: true }),
     ...(limited.length > 0 && { interfacesOf: Object.fromEntries(limited) }),
     ...(aheadWithStaleGossip.length > 0 && { aheadWithStaleGossip }),
-    ...(policies?.sticky === true && { sticky: { isDefaultLeader: inOrder(spreadOnly)[0] === me } }),
+    ...(policies?.isSticky === true && { sticky: { isDefaultLeader: rank(spreadOnly)[0] === me } }),
   }
 }
 
-function aheadIn(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
+function listAhead(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
     if (alive > maxLiveSpeakersAhead) return false

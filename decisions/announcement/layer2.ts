@@ -79,12 +79,12 @@ export function decideLayer2(
     return { decision: { kind: "undecided" }, reasons: [{ rule: "members-unknown" }] }
   }
 
-  const { policies, reasons: chosen } = resolvePolicies(advertisements, view.election)
+  const { policies, reasons: policyReasons } = resolvePolicies(advertisements, view.election)
   const { shared } = scope
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
   const precedence = { ...context.preferred, ...getElectionPrecedence(ip, policies) }
-  const inOrder = (nodes: readonly string[]) =>
+  const rank = (nodes: readonly string[]) =>
     rankCandidates(nodes, ip, (node) => computePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
   const checked = listConsideredNodes(view, speakers, scope).map(
@@ -93,16 +93,16 @@ export function decideLayer2(
   const { candidates, reasons } = selectCandidates(
     checked,
     view.withoutDrainSupport ?? new Set(),
-    (nodes) => inOrder(nodes)[0]?.node,
+    (nodes) => rank(nodes)[0]?.node,
   )
-  reasons.unshift(...chosen)
+  reasons.unshift(...policyReasons)
   const services = shared?.services.filter((key) => key !== service.key)
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findIneligibleReason(view, me)
   const withdrawal = own !== undefined && isReasonIgnoredByMetallb(own) ? withdrawalReasons[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
-  const ranked = inOrder(candidates)
+  const ranked = rank(candidates)
   reasons.push(...listPolicyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
   const leader = ranked[0]?.node
   if (

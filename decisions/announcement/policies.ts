@@ -49,8 +49,8 @@ export type SubnetMismatch =
 
 /** The policies that apply to one Service. */
 export interface ActivePolicies {
-  readonly sticky: boolean
-  readonly spread: boolean
+  readonly isSticky: boolean
+  readonly isSpread: boolean
   readonly facts: ElectionFacts & { readonly kind: "on" }
 }
 
@@ -69,22 +69,22 @@ export function resolvePolicies(
     return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: facts.reason }] }
   }
   const reasons: PolicyReason[] = []
-  const shared = (policy: ElectionPolicy): boolean => {
+  const isSetByAll = (policy: ElectionPolicy): boolean => {
     if (!named.includes(policy)) return false
     const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
     if (without.length === 0) return true
     reasons.push({ rule: "policy-not-shared", policy, advertisements: without.map(({ name }) => name) })
     return false
   }
-  return { policies: { sticky: shared("sticky"), spread: shared("spread"), facts }, reasons }
+  return { policies: { isSticky: isSetByAll("sticky"), isSpread: isSetByAll("spread"), facts }, reasons }
 }
 
 /** Returns the claims and the `spread` order that apply to an address. */
 export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefined): ElectionPrecedence {
   if (policies === undefined) return {}
   const { facts } = policies
-  const claims = policies.sticky ? facts.claims.get(hashAddress(ip)) : undefined
-  const spread = policies.spread ? facts.spread.orders.get(ip) : undefined
+  const claims = policies.isSticky ? facts.claims.get(hashAddress(ip)) : undefined
+  const spread = policies.isSpread ? facts.spread.orders.get(ip) : undefined
   return { ...(claims && { claims }), ...(spread && { spread }) }
 }
 
@@ -171,6 +171,6 @@ export function describePolicy(reason: PolicyReason): string {
 export function describeSubnetMismatch(mismatch: SubnetMismatch): string {
   if (mismatch.kind === "subnets-unknown") return "its speaker has not published its subnets yet"
   const { ip, interfaces } = mismatch
-  const which = interfaces === "all" ? "no interface" : `none of the interfaces ${interfaces.join(", ")}`
-  return `${which} has an address in the subnet of ${ip}`
+  const subject = interfaces === "all" ? "no interface" : `none of the interfaces ${interfaces.join(", ")}`
+  return `${subject} has an address in the subnet of ${ip}`
 }

@@ -38,17 +38,19 @@ export function findServicePool(
   // One node announces both addresses, so both pools must allow it.
   const isAllowed = (node: string) =>
     layer2.every(({ advertisements }) => advertisements.some(({ nodes }) => nodes.has(node)))
-  const byName = new Map(layer2.flatMap(({ advertisements }) => advertisements).map((one) => [one.name, one]))
+  const byName = new Map(
+    layer2.flatMap(({ advertisements }) => advertisements).map((advertisement) => [advertisement.name, advertisement]),
+  )
   const combined: Pool = {
     ...first.pool,
     name: parts.map(({ pool }) => pool.name).join(","),
     blocks: parts.flatMap(({ pool }) => pool.blocks),
-    l2Advertisements: Array.from(byName.values(), (one) => ({
-      ...one,
-      nodes: new Set(one.nodes.values().filter(isAllowed)),
+    l2Advertisements: Array.from(byName.values(), (advertisement) => ({
+      ...advertisement,
+      nodes: new Set(advertisement.nodes.values().filter(isAllowed)),
     })),
     bgpAdvertisements: parts.flatMap(({ ip, pool }) =>
-      pool.bgpAdvertisements.map((one) => ({ ...one, family: getIpFamily(ip) })),
+      pool.bgpAdvertisements.map((advertisement) => ({ ...advertisement, family: getIpFamily(ip) })),
     ),
   }
   const [only, second] = layer2

@@ -46,23 +46,23 @@ export function decideService(
   view: ClusterView,
   scope: ElectionScope = {},
 ): ServiceVerdict {
-  if (service === undefined) return stopped("serviceDeleted", { rule: "deleted" })
+  if (service === undefined) return stop("serviceDeleted", { rule: "deleted" })
   if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {
-    return { decision: { kind: "ignored" }, reasons: [otherClass(service, view.loadBalancerClass)] }
+    return { decision: { kind: "ignored" }, reasons: [buildOtherClassReason(service, view.loadBalancerClass)] }
   }
   if (service.type !== "LoadBalancer") {
-    return stopped("notLoadBalancer", { rule: "not-load-balancer", type: service.type })
+    return stop("notLoadBalancer", { rule: "not-load-balancer", type: service.type })
   }
   const ips: Ip[] = []
   for (const { ip: text } of service.ingress) {
     const ip = parseIp(text)
-    if (ip === undefined) return stopped("invalidIP", { rule: "invalid-address", text })
+    if (ip === undefined) return stop("invalidIP", { rule: "invalid-address", text })
     ips.push(ip)
   }
   const [first, ...others] = ips
-  if (first === undefined) return stopped("noIPAllocated", { rule: "no-address" })
+  if (first === undefined) return stop("noIPAllocated", { rule: "no-address" })
   const pool = findServicePool(ips, view.snapshot, service.labels)
-  if (pool === undefined) return stopped("ipNotAllowed", { rule: "address-not-allowed", ips })
+  if (pool === undefined) return stop("ipNotAllowed", { rule: "address-not-allowed", ips })
   return {
     decision: {
       kind: "considered",
@@ -99,11 +99,14 @@ export function resolveServiceAddresses(
 export const hasLoadBalancerClass = (service: ServiceFacts, ownClass: string | undefined): boolean =>
   service.loadBalancerClass === ownClass
 
-function stopped(reason: WithdrawalReason, cause: ServiceReason): ServiceVerdict {
+function stop(reason: WithdrawalReason, cause: ServiceReason): ServiceVerdict {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 
-function otherClass({ loadBalancerClass: serviceClass }: ServiceFacts, ownClass: string | undefined): ServiceReason {
+function buildOtherClassReason(
+  { loadBalancerClass: serviceClass }: ServiceFacts,
+  ownClass: string | undefined,
+): ServiceReason {
   return {
     rule: "other-class",
     ...(serviceClass === undefined ? {} : { serviceClass }),

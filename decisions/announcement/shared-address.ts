@@ -47,15 +47,15 @@ export function buildSharedAddress(
 /** Returns the Services that have one of `ips`, and those that share a further address with one of them. */
 export function findSharingServices(
   ips: readonly Ip[],
-  servicesOn: (ip: Ip) => readonly ServiceKey[],
-  addressesOf: (service: ServiceKey) => readonly Ip[],
+  getServices: (ip: Ip) => readonly ServiceKey[],
+  getAddresses: (service: ServiceKey) => readonly Ip[],
 ): ReadonlySet<ServiceKey> {
   const addresses = new Set(ips)
   const services = new Set<ServiceKey>()
   for (const ip of addresses) {
-    for (const service of servicesOn(ip)) {
+    for (const service of getServices(ip)) {
       services.add(service)
-      for (const other of addressesOf(service)) addresses.add(other)
+      for (const other of getAddresses(service)) addresses.add(other)
     }
   }
   return services

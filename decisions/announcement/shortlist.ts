@@ -42,14 +42,14 @@ const maxUnabridgedNodes = 8
 export function buildShortlist(input: ElectionInput): ElectionShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
-  const context = contextOf(input)
+  const context = buildContext(input)
   if (context === undefined) return { nodes: [] }
   const candidates: RankedCandidate[] = []
   const dead: RankedCandidate[] = []
   const drained: RankedCandidate[] = []
   const pool = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : pool) {
-    const ranked = rankedIn(context, node)
+    const ranked = rankNode(context, node)
     if (!isBefore(ranked, candidates[maxLiveSpeakersAhead]) || !hasSpeaker(node, input.view)) continue
     const reason = findExclusionIfAlive(node, context)
     if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersAhead)
@@ -66,8 +66,8 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
 
 /** Returns true if `node`, which has changed and is not on the shortlist, belongs on it now. `input` has the new view. */
 export function entersShortlist(node: string, { cutoff }: ElectionShortlist, input: ElectionInput): boolean {
-  const context = contextOf(input)
-  if (context === undefined || !isBefore(rankedIn(context, node), cutoff)) return false
+  const context = buildContext(input)
+  if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
   const reason = findExclusionIfAlive(node, context)
   return reason === undefined || reason === "drain-command"
 }
@@ -77,7 +77,7 @@ export function hasSpeaker(node: string, { speakers, speakerNodes, nodes }: Clus
   return (speakerNodes ?? nodes).has(node) || (typeof speakers !== "string" && speakers.has(node))
 }
 
-function contextOf({ service, endpoints, view, shared }: ElectionInput): ElectionContext | undefined {
+function buildContext({ service, endpoints, view, shared }: ElectionInput): ElectionContext | undefined {
   const found = service && resolveServiceAddresses(service, view)
   if (service === undefined || found === undefined) return undefined
   const advertisements = selectAdvertisements(service, found.pool.l2Advertisements)
@@ -87,7 +87,7 @@ function contextOf({ service, endpoints, view, shared }: ElectionInput): Electio
 }
 
 /** Ranks a node without `sticky` and `spread`. The nodes that those policies prefer are listed in any case. */
-const rankedIn = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
+const rankNode = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
   toRankedCandidate(node, ips[0], computePreferenceScore(node, advertisements), preferred)
 
 const isBefore = (ranked: RankedCandidate, cutoff: RankedCandidate | undefined): boolean =>

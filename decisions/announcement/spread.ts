@@ -44,7 +44,7 @@ export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): Sp
     if (place === undefined || !entry.candidates.includes(place)) orphans.push(entry)
     else {
       holders.set(entry.ip, place)
-      add(loads, place, 1)
+      addLoad(loads, place, 1)
     }
   }
   layOut(orphans, ({ candidates }) => candidates, loads, holders)
@@ -65,54 +65,54 @@ export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): Sp
 /** Places each address on one of its nodes, and updates `loads` and `into`. Addresses with more nodes are placed first. */
 function layOut(
   entries: readonly SpreadPolicyAddress[],
-  nodesOf: (entry: SpreadPolicyAddress) => readonly string[],
+  getNodes: (entry: SpreadPolicyAddress) => readonly string[],
   loads: Loads,
   into: Map<Ip, string>,
 ): void {
-  const groups = Map.groupBy(entries, (entry) => nodesOf(entry).join())
+  const groups = Map.groupBy(entries, (entry) => getNodes(entry).join())
   const inOrder = [...groups.entries()]
-    .map(([key, group]) => ({ key, group, nodes: group[0] === undefined ? [] : nodesOf(group[0]) }))
+    .map(([key, group]) => ({ key, group, nodes: group[0] === undefined ? [] : getNodes(group[0]) }))
     .filter(({ nodes }) => nodes.length > 0)
     .sort((a, b) => b.nodes.length - a.nodes.length || (a.key < b.key ? -1 : 1))
-  for (const { group, nodes } of inOrder) level(group, nodes, loads, into)
+  for (const { group, nodes } of inOrder) placeEvenly(group, nodes, loads, into)
 }
 
 /**
  * Places addresses that have the same nodes, so that the loads become even. Pairs of node and address are tried in the
  * order of their election hash, so a small change moves few addresses.
  */
-function level(
+function placeEvenly(
   entries: readonly SpreadPolicyAddress[],
   nodes: readonly string[],
   loads: Loads,
   into: Map<Ip, string>,
 ): void {
-  const { full, extra } = levelFor(
+  const { full, extra } = computeEvenLoad(
     nodes.map((node) => loads.get(node) ?? 0),
     entries.length,
   )
   let above = extra
-  const pairs = entries.flatMap(({ ip }) => nodes.map((node) => ({ ip, node, distance: distanceOf(node, ip) })))
+  const pairs = entries.flatMap(({ ip }) => nodes.map((node) => ({ ip, node, distance: getDistance(node, ip) })))
   pairs.sort((a, b) => a.distance - b.distance || (a.ip < b.ip ? -1 : 1))
   for (const { ip, node } of pairs) {
     const load = loads.get(node) ?? 0
     if (load > full || into.has(ip) || (load === full && above === 0)) continue
     if (load === full) above--
     into.set(ip, node)
-    add(loads, node, 1)
+    addLoad(loads, node, 1)
   }
 }
 
 /** Computes the even load after adding `more` addresses: at least `full` on each node, and one more on `extra` nodes. */
-function levelFor(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
+function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)
   let full = sorted[0] ?? 0
   let left = more
   for (let reached = 1; reached <= sorted.length; reached++) {
     const step = (sorted[reached] ?? Number.POSITIVE_INFINITY) - full
     if (step * reached > left) {
-      const each = Math.floor(left / reached)
-      return { full: full + each, extra: left - each * reached }
+      const perNode = Math.floor(left / reached)
+      return { full: full + perNode, extra: left - perNode * reached }
     }
     full += step
     left -= step * reached
@@ -120,16 +120,16 @@ function levelFor(loads: readonly number[], more: number): { readonly full: numb
   return { full, extra: left }
 }
 
-function add(loads: Loads, node: string, count: number): void {
+function addLoad(loads: Loads, node: string, count: number): void {
   loads.set(node, (loads.get(node) ?? 0) + count)
 }
 
-/** Caches `distanceOf`, because hashing dominates the run time and the same pairs recur. */
+/** Caches `getDistance`, because hashing dominates the run time and the same pairs recur. */
 const distances = new Map<string, number>()
 const maxDistances = 200_000
 
 /** Returns the first 48 bits of the election hash, which fit a number exactly. */
-function distanceOf(node: string, ip: Ip): number {
+function getDistance(node: string, ip: Ip): number {
   const pair = `${node}#${ip}`
   const known = distances.get(pair)
   if (known !== undefined) return known

@@ -63,53 +63,56 @@ export function applyDecision(before: Announcement | undefined, decision: Servic
     case "ignored":
       return { after: undefined, steps: [] }
     case "stopped":
-      return { after: undefined, steps: before === undefined ? [] : [withdrawn(before, decision.reason)] }
+      return { after: undefined, steps: before === undefined ? [] : [buildWithdrawnStep(before, decision.reason)] }
     case "considered":
-      return consider(before, decision)
+      return applyProtocolDecisions(before, decision)
   }
 }
 
-const withdrawn = (announcement: Announcement, reason: WithdrawalReason): AnnouncementStep => ({
+const buildWithdrawnStep = (announcement: Announcement, reason: WithdrawalReason): AnnouncementStep => ({
   kind: "withdrawn",
   protocol: announcement.layer2 === undefined ? "bgp" : "layer2",
   announcement,
   reason,
 })
 
-function consider(before: Announcement | undefined, decision: ServiceDecision & { kind: "considered" }): Transition {
+function applyProtocolDecisions(
+  before: Announcement | undefined,
+  decision: ServiceDecision & { kind: "considered" },
+): Transition {
   const { pool, ips, bgp, layer2 } = decision
   const steps: AnnouncementStep[] = []
   let held = before
-  if (held !== undefined && !sameAddresses(held.ips, ips)) {
-    steps.push(withdrawn(held, "loadBalancerIPChanged"))
+  if (held !== undefined && !hasSameAddresses(held.ips, ips)) {
+    steps.push(buildWithdrawnStep(held, "loadBalancerIPChanged"))
     held = undefined
   }
 
   if (bgp.decision.kind === "announce") {
-    const next = { pool, ips, ...only("layer2", held), bgp: { routes: bgp.decision.routes } }
-    if (!same(held?.bgp, next.bgp)) steps.push({ kind: "announced", protocol: "bgp", announcement: next })
+    const next = { pool, ips, ...pickProtocol("layer2", held), bgp: { routes: bgp.decision.routes } }
+    if (!isSameJson(held?.bgp, next.bgp)) steps.push({ kind: "announced", protocol: "bgp", announcement: next })
     held = next
-  } else held = drop("bgp", held, bgp.decision.reason, steps)
+  } else held = dropProtocol("bgp", held, bgp.decision.reason, steps)
 
   if (layer2.decision.kind === "announce") {
     const { interfaces, interfacesMissing } = layer2.decision
     const next = {
       pool,
       ips,
-      ...only("bgp", held),
+      ...pickProtocol("bgp", held),
       layer2: { interfaces, interfacesMissing, ...(decision.layer2Ips && { ips: decision.layer2Ips }) },
     }
-    if (!same(held?.layer2, next.layer2)) {
+    if (!isSameJson(held?.layer2, next.layer2)) {
       steps.push({ kind: "announced", protocol: "layer2", announcement: next })
       if (interfacesMissing && interfaces !== "all") steps.push({ kind: "interfaces-missing", ips, interfaces })
     }
     held = next
-  } else if (layer2.decision.kind === "withhold") held = drop("layer2", held, layer2.decision.reason, steps)
+  } else if (layer2.decision.kind === "withhold") held = dropProtocol("layer2", held, layer2.decision.reason, steps)
 
-  return { after: same(before, held) ? before : held, steps }
+  return { after: isSameJson(before, held) ? before : held, steps }
 }
 
-function only(
+function pickProtocol(
   protocol: AnnouncementProtocol,
   held: Announcement | undefined,
 ): Pick<Announcement, AnnouncementProtocol> {
@@ -117,21 +120,21 @@ function only(
   return kept === undefined ? {} : { [protocol]: kept }
 }
 
-function drop(
+function dropProtocol(
   protocol: AnnouncementProtocol,
   held: Announcement | undefined,
   reason: WithdrawalReason,
   steps: AnnouncementStep[],
 ): Announcement | undefined {
   if (held?.[protocol] === undefined) return held
-  const other = only(protocol === "bgp" ? "layer2" : "bgp", held)
+  const other = pickProtocol(protocol === "bgp" ? "layer2" : "bgp", held)
   if (Object.keys(other).length > 0) return { pool: held.pool, ips: held.ips, ...other }
-  steps.push(withdrawn(held, reason))
+  steps.push(buildWithdrawnStep(held, reason))
   return undefined
 }
 
 /** Compares two lists of addresses, ignoring their order. */
-const sameAddresses = (a: readonly Ip[], b: readonly Ip[]): boolean => same([...a].sort(), [...b].sort())
+const hasSameAddresses = (a: readonly Ip[], b: readonly Ip[]): boolean => isSameJson([...a].sort(), [...b].sort())
 
 /** Compares as JSON. The key order is stable, because this file builds both values. */
-const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)
+const isSameJson = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)

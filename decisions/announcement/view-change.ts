@@ -29,21 +29,21 @@ const maxChangedNodes = 64
  * that no selector reads. A field of `ClusterView` that this file does not know affects all Services.
  */
 export function compareViews(before: ClusterView, after: ClusterView): ViewChange | "all" | undefined {
-  if (!isDeepStrictEqual(clusterWide(before), clusterWide(after))) return "all"
-  const [was, is] = [nodeReader(before), nodeReader(after)]
+  if (!isDeepStrictEqual(getClusterWideFacts(before), getClusterWideFacts(after))) return "all"
+  const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
   const promoted: string[] = []
-  for (const node of new Set([after.nodeName, ...nodesIn(before), ...nodesIn(after)])) {
+  for (const node of new Set([after.nodeName, ...listNodes(before), ...listNodes(after)])) {
     const isOwn = node === after.nodeName
     if (!isOwn && !hasSpeaker(node, before) && !hasSpeaker(node, after)) continue
-    const [old, now] = [was(node), is(node)]
+    const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameFacts = old.facts === now.facts
     if (hasSameFacts && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
     // Whether a node without a link is a candidate depends on all other nodes.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameFacts || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
-  const addressTags = changedAddresses(before, after)
+  const addressTags = findChangedAddresses(before, after)
   return nodes.length === 0 && addressTags.size === 0 ? undefined : { nodes, promoted, addressTags }
 }
 
@@ -67,14 +67,14 @@ export function isAffectedByViewChange(
   return promoted.some((node) => entersShortlist(node, shortlist, input))
 }
 
-const nodesIn = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): readonly string[] => [
+const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): readonly string[] => [
   ...nodes.keys(),
   ...speakerNodes,
   ...(typeof speakers === "string" ? [] : speakers),
 ]
 
 /** Returns the view without the facts about individual nodes and addresses. */
-const clusterWide = (view: ClusterView) => ({
+const getClusterWideFacts = (view: ClusterView) => ({
   ...view,
   nodes: undefined,
   drained: view.drained?.has(view.nodeName) === true,
@@ -91,9 +91,9 @@ const clusterWide = (view: ClusterView) => ({
 })
 
 /** Returns a function that collects all inputs of decisions about one node. */
-function nodeReader(view: ClusterView) {
+function createNodeReader(view: ClusterView) {
   const { nodes, speakers, nodesWithoutPeer, election, snapshot } = view
-  const { layer2, bgp } = advertisementsIn(snapshot)
+  const { layer2, bgp } = listAdvertisements(snapshot)
   return (node: string) => ({
     isAlive: typeof speakers === "string" || speakers.has(node),
     ineligibleReason: findIneligibleReason(view, node),
@@ -103,34 +103,37 @@ function nodeReader(view: ClusterView) {
       nodesWithoutPeer?.has(node) === true,
       layer2.map((advertisement) => advertisement.nodes.has(node) && (advertisement.scores.get(node) ?? 0)),
       bgp.map((advertisement) => advertisement.nodes.has(node)),
-      election?.kind === "on" && subnetsText(election.subnets.get(node)),
+      election?.kind === "on" && formatSubnets(election.subnets.get(node)),
     ].join(" "),
   })
 }
 
-const subnetsText = (subnets: NodeSubnets | undefined): string | undefined =>
+const formatSubnets = (subnets: NodeSubnets | undefined): string | undefined =>
   subnets && [subnets.isTruncated, ...subnets.list.map((subnet) => `${subnet.interface}=${subnet.prefix.text}`)].join()
 
 /** Lists each advertisement once, even if it selects many pools. */
-function advertisementsIn({ pools }: ConfigurationSnapshot) {
-  const distinct = <Named extends { readonly name: string }>(all: Iterable<Named>) => [
-    ...new Map(Array.from(all, (one) => [one.name, one])).values(),
+function listAdvertisements({ pools }: ConfigurationSnapshot) {
+  const deduplicate = <Named extends { readonly name: string }>(all: Iterable<Named>) => [
+    ...new Map(Array.from(all, (advertisement) => [advertisement.name, advertisement])).values(),
   ]
   return {
-    layer2: distinct(pools.values().flatMap((pool) => pool.l2Advertisements)),
-    bgp: distinct(pools.values().flatMap((pool) => pool.bgpAdvertisements)),
+    layer2: deduplicate(pools.values().flatMap((pool) => pool.l2Advertisements)),
+    bgp: deduplicate(pools.values().flatMap((pool) => pool.bgpAdvertisements)),
   }
 }
 
-function changedAddresses({ election: before }: ClusterView, { election: after }: ClusterView): ReadonlySet<number> {
+function findChangedAddresses(
+  { election: before }: ClusterView,
+  { election: after }: ClusterView,
+): ReadonlySet<number> {
   if (before?.kind !== "on" || after?.kind !== "on") return new Set()
   return new Set([
-    ...changedKeys(before.claims, after.claims),
-    ...changedKeys(before.spread.orders, after.spread.orders).map(hashAddress),
+    ...findChangedKeys(before.claims, after.claims),
+    ...findChangedKeys(before.spread.orders, after.spread.orders).map(hashAddress),
   ])
 }
 
-const changedKeys = <Key>(before: ReadonlyMap<Key, unknown>, after: ReadonlyMap<Key, unknown>): readonly Key[] =>
+const findChangedKeys = <Key>(before: ReadonlyMap<Key, unknown>, after: ReadonlyMap<Key, unknown>): readonly Key[] =>
   before === after
     ? []
     : [...new Set([...before.keys(), ...after.keys()])].filter(

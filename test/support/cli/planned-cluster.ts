@@ -91,8 +91,8 @@ export async function plannedCluster(): Promise<PlannedCluster> {
 
   /** Checks that all Services are reconciled at their current version and that the controller is idle. */
   async function resting(): Promise<string | undefined> {
-    const { reconciles, ready } = await query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
-    if (!ready) return undefined
+    const { reconciles, isReady } = await query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
+    if (!isReady) return undefined
     for (const { metadata, spec, status } of services()) {
       const key = `${metadata.namespace}/${metadata.name}`
       const known = await query<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))

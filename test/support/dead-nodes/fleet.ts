@@ -45,7 +45,7 @@ export interface Fence {
 export async function fleet(
   seed: number,
   size: number,
-  { loss = 0, leading = (): boolean => true, onOneSegment = true, missedUntilSilent = 5 } = {},
+  { loss = 0, isLeader = (): boolean => true, onOneSegment = true, missedUntilSilent = 5 } = {},
 ) {
   const simulator = simulate(seed, { network: { loss }, startMs })
   const cluster = new MemoryClusterApi()
@@ -147,7 +147,7 @@ export async function fleet(
   startSystem({ name: "controller", environment, log }).spawn({
     id: "dead-nodes",
     actor: deadNodesActor,
-    config: { api: cluster, fence: true, limits: { afterMs: 0, atOnce: 1 }, leading },
+    config: { api: cluster, shouldFence: true, limits: { afterMs: 0, atOnce: 1 }, isLeader },
   })
 
   /** Simulates kubelet Leases and the node lifecycle controller. */

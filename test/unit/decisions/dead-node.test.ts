@@ -12,7 +12,7 @@ const report = (silent: Readonly<Record<string, number>>, ...answered: readonly 
   silentForMs: new Map(Object.entries(silent)),
   answered,
 })
-const fine = { notReady: false, cordoned: false }
+const fine = { isNotReady: false, isCordoned: false }
 const nodes = new Map(["alpha", "bravo", "charlie", "delta", "echo", "foxtrot"].map((name) => [name, fine]))
 /** delta is dead, and two speakers report it. */
 const evidence: DeadNodeEvidence = {
@@ -25,7 +25,7 @@ const evidence: DeadNodeEvidence = {
   nodes,
   dead: new Set(),
   answersController: "no",
-  leaseRenewed: false,
+  isLeaseRenewed: false,
   connectedForMs: 60_000,
   limits: { afterMs: 0, atOnce: 1 },
 }
@@ -54,9 +54,9 @@ const rows: readonly Row[] = [
   ["one of them could not reach the API server until now", { late: new Set(["bravo"]) }, "reported-late"],
   ["it answers the controller", { answersController: "yes" }, "answers-controller"],
   ["the controller has only just started to probe it", { answersController: "not-known-yet" }, "probe-pending"],
-  ["its kubelet renews its Lease", { leaseRenewed: true }, "lease-renewed"],
-  ["it is cordoned", { nodes: with_("delta", { cordoned: true }) }, "cordoned"],
-  ["Kubernetes has found out", { nodes: with_("delta", { notReady: true }) }, "node-not-ready"],
+  ["its kubelet renews its Lease", { isLeaseRenewed: true }, "lease-renewed"],
+  ["it is cordoned", { nodes: with_("delta", { isCordoned: true }) }, "cordoned"],
+  ["Kubernetes has found out", { nodes: with_("delta", { isNotReady: true }) }, "node-not-ready"],
   ["the controller has just come back to the API server", { connectedForMs: 2_000 }, "recent-api-outage"],
   ["another node is dead already", { dead: new Set(["alpha"]) }, "too-many-dead"],
   ["two nodes may be dead at a time", { dead: new Set(["alpha"]), limits: { afterMs: 0, atOnce: 2 } }, "dead"],

@@ -10,7 +10,7 @@ import type { ServiceCondition } from "../../../config/facts.ts"
 
 const byAlpha = 'split brain: gossip of node "alpha" calls "bravo" dead'
 const byBravo = 'split brain: gossip of node "bravo" calls "alpha" dead'
-const claim = (message: string, fresh = true): SpeakerFinding => ({ reason: "GossipSplit", message, fresh })
+const claim = (message: string, isFresh = true): SpeakerFinding => ({ reason: "GossipSplit", message, isFresh })
 const conditionWith = (message: string): ServiceCondition => ({ status: "True", reason: "GossipSplit", message })
 const healed: ServiceCondition = { status: "False", reason: "Healed", message: "over" }
 
@@ -44,12 +44,12 @@ for (const [name, present, claims, expected] of rows) {
 
 test("a condition with positive polarity is False during a problem", (t) => {
   const message = "default/web does not answer at 192.0.2.10: the ARP replies of bravo are probably lost on the way"
-  const wrong = decideCondition(reachableCondition, undefined, [{ reason: "NoReply", message, fresh: true }])
+  const wrong = decideCondition(reachableCondition, undefined, [{ reason: "NoReply", message, isFresh: true }])
   t.deepEqual(wrong, { status: "False", reason: "NoReply", message })
   t.like(decideCondition(reachableCondition, wrong, []), { status: "True" })
   // The node's own report is more specific, but proves nothing alone.
-  const own: SpeakerFinding = { reason: "RequestsLost", message: "the ARP requests are lost", fresh: true }
-  const both: readonly SpeakerFinding[] = [{ reason: "NoReply", message, fresh: true }, own]
+  const own: SpeakerFinding = { reason: "RequestsLost", message: "the ARP requests are lost", isFresh: true }
+  const both: readonly SpeakerFinding[] = [{ reason: "NoReply", message, isFresh: true }, own]
   t.like(decideCondition(reachableCondition, wrong, both), { status: "False", reason: "RequestsLost" })
   t.like(decideCondition(reachableCondition, wrong, [own]), { status: "True" })
 })
@@ -63,7 +63,7 @@ test("identical reports of a thousand speakers are aggregated in one pass", (t) 
     },
     message: "default/web does not answer at 192.0.2.10: no BGP session with router",
     nodes: 1000,
-    fresh: true,
+    isFresh: true,
   }
   const reports = Array.from({ length: 1000 }, () => report)
   t.like(decideCondition(reachableCondition, undefined, reports), { status: "False" })

@@ -95,8 +95,8 @@ const metrics: SpeakerMetrics = {
   bfd: [],
   updates: 0,
   updateErrors: 0,
-  configurationLoaded: true,
-  configurationStale: false,
+  isConfigurationLoaded: true,
+  isConfigurationStale: false,
 }
 const witness: WitnessStatus = {
   displayUrl: "redis://h:6379",

@@ -26,7 +26,7 @@ test("nothing is written when nothing changes", async (t) => {
         service("ns/web", { ...holding("10.0.0.2"), annotations: { "metallb.io/ip-allocated-from-pool": "p" } }),
       ),
   })
-  await until(async () => (await metrics()).ready)
+  await until(async () => (await metrics()).isReady)
   api.changeService("ns/web", { labels: { a: "b" } })
   api.putService(service("ns/other"))
   await until(() => api.writes.length > 0)
@@ -321,7 +321,7 @@ test("after a restart with unchanged Services nothing is written", async (t) => 
   for (const [i, key] of keys.entries()) first.api.putService(service(key, i % 2 === 0 ? dualStack : {}))
   const reported = () => keys.every((key) => first.api.services.get(key)?.conditions !== undefined)
   await until(reported)
-  await until(async () => (await first.metrics()).ready)
+  await until(async () => (await first.metrics()).isReady)
   await first.system.stop()
   const second = startController(
     { p: ["10.0.0.0/31"], q: ["fc00::/127"] },
@@ -331,7 +331,7 @@ test("after a restart with unchanged Services nothing is written", async (t) => 
       },
     },
   )
-  await until(async () => (await second.metrics()).ready)
+  await until(async () => (await second.metrics()).isReady)
   await second.system.stop()
   t.deepEqual(second.api.writes, [])
   t.deepEqual(second.api.events, [])

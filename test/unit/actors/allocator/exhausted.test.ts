@@ -91,7 +91,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
       hasReleasedAddress: false,
       verdict,
     } as unknown as ServiceReconcileResult
-    onReconciled(now, { kind: "reconciled", key: "ns/web", outcome, timedOut: false }, context)
+    onReconciled(now, { kind: "reconciled", key: "ns/web", outcome, hasTimedOut: false }, context)
     t.deepEqual([...now.directory.exhausted], meanwhile ? [] : ["a"])
     t.deepEqual([...now.converging], meanwhile ? ["ns/web"] : [])
     t.deepEqual(

@@ -4,7 +4,7 @@ import { fleet } from "../../../support/dead-nodes/fleet.ts"
 
 test("a standby controller fences too, and writes the Event once it leads", async (t) => {
   let leads = false
-  const cluster = await fleet(1, 4, { leading: () => leads })
+  const cluster = await fleet(1, 4, { isLeader: () => leads })
   await cluster.pass(15_000)
   cluster.powerOff("node-2")
   await cluster.pass(2_000)

@@ -314,7 +314,7 @@ test("an invalid configuration changes nothing and is reported as stale", async 
   const { configuration } = await it.status()
   t.like(configuration, { loaded: true, stale: true })
   t.regex(configuration.errors[0] ?? "", /IPAddressPool first/)
-  t.like(await it.metrics(), { configurationStale: true, configurationLoaded: true, updateErrors: 0 })
+  t.like(await it.metrics(), { isConfigurationStale: true, isConfigurationLoaded: true, updateErrors: 0 })
 
   await it.change((cluster) => put(cluster, "new", "192.0.2.20"))
   t.true(prefixes(it)?.[0]?.includes("192.0.2.20/32"), "the last valid one goes on deciding")
@@ -334,10 +334,10 @@ test("a configuration without the pool of an announced Service is held back unti
     it.logged("new configuration rejected").map(({ op, error }) => [op, error]),
     [["setConfig", "service has no configuration under new config"]],
   )
-  t.true((await it.metrics()).configurationStale)
+  t.true((await it.metrics()).isConfigurationStale)
 
   await it.change((cluster) => put(cluster, "web", "198.51.100.1"))
-  t.false((await it.metrics()).configurationStale)
+  t.false((await it.metrics()).isConfigurationStale)
   t.deepEqual(prefixes(it), [["router", "198.51.100.1/32"]])
 })
 
@@ -625,7 +625,7 @@ test("the status has the reasons, and the metrics have the counts", async (t) =>
   t.like(mail?.layer2, { announced: false, withheld: "notOwner", leader: "bravo" })
   t.like(web?.layer2, { announced: true, interfaces: "all", leader: "charlie" })
   t.deepEqual(web?.bgp.reasons, ["192.0.2.10/32 through bgp"])
-  const { announced, layer2, configurationLoaded } = await it.metrics()
+  const { announced, layer2, isConfigurationLoaded } = await it.metrics()
   t.deepEqual(
     announced.filter(({ service }) => service === "default/web"),
     [
@@ -634,7 +634,7 @@ test("the status has the reasons, and the metrics have the counts", async (t) =>
     ],
   )
   t.deepEqual(layer2.requestsReceived, { "192.0.2.10": 3 })
-  t.true(configurationLoaded)
+  t.true(isConfigurationLoaded)
 })
 
 test("at shutdown, gossip leaves, BGP closes, and the table stays unchanged", async (t) => {

@@ -21,8 +21,8 @@ const metrics: SpeakerMetrics = {
   bfd: [],
   updates: 0,
   updateErrors: 0,
-  configurationLoaded: true,
-  configurationStale: false,
+  isConfigurationLoaded: true,
+  isConfigurationStale: false,
 }
 const handOvers = [
   'troupe_layer2_handovers_total{outcome="confirmed"} 8',

@@ -198,19 +198,19 @@ const rows: readonly (readonly [string, WitnessConflict, SplitBrainAction, numbe
   ["one epoch, from a store that has forgotten: the first by name stays", conflict({ epoch: 1 }), "fence", 0, true],
   ["one epoch, and we are first", conflict({ epoch: 1, node: "delta" }), "fence", 0, false],
 ]
-for (const [name, input, onSplit, reachedMs, left] of rows) {
+for (const [name, input, onSplit, aliveMs, left] of rows) {
   test(`yielded addresses: ${name}`, (t) => {
-    const about = { self: "charlie", onSplit, reachedMs: () => reachedMs }
+    const about = { self: "charlie", onSplit, getAliveMs: () => aliveMs }
     t.deepEqual([...selectAddressesToYield(new Set(), [input], about)], left ? [web] : [])
   })
 }
 
 test("an address stays yielded while the other node's claim is valid", (t) => {
-  const about = { self: "charlie", onSplit: "settle", reachedMs: () => 0 } as const
+  const about = { self: "charlie", onSplit: "settle", getAliveMs: () => 0 } as const
   const { ownEpoch: _, ...watched } = conflict()
   t.deepEqual([...selectAddressesToYield(new Set([web]), [watched], about)], [web])
   t.deepEqual([...selectAddressesToYield(new Set(), [watched], about)], [])
   t.deepEqual([...selectAddressesToYield(new Set([web]), [], about)], [])
-  const cut = { ...about, reachedMs: () => undefined }
+  const cut = { ...about, getAliveMs: () => undefined }
   t.deepEqual([...selectAddressesToYield(new Set([web]), [watched], cut)], [], "nor when it is cut off since")
 })

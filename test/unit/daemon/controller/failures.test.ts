@@ -71,7 +71,7 @@ async function start(t: ExecutionContext, time: ClientClock = systemClock) {
       .filter(({ resource }) => resource === "services/status")
       .reduce((sum, { count }) => sum + count, 0)
   const failures = () => log.lines.filter(({ message }) => message === "failed to update service")
-  await until(async () => (await metrics())?.ready === true)
+  await until(async () => (await metrics())?.isReady === true)
   return { server, api, system, log, had, metrics, writes, failures }
 }
 

@@ -68,12 +68,12 @@ test("for any changes, the table matches the reference, valid addresses are kept
         naive.reconfigure(poolsOf(step.pools))
         for (const facts of services.values()) reconcile(facts)
       }
-      const counted = [...table.counters().values()].reduce((n, c) => n + c.assigned.ipv4 + c.assigned.ipv6, 0n)
+      const counted = [...table.getCounters().values()].reduce((n, c) => n + c.assigned.ipv4 + c.assigned.ipv6, 0n)
       t.is(counted, BigInt(new Set(naive.entries.flatMap(({ addresses }) => addresses)).size))
     }
   }
   const assertNoDuplicates = (table: AllocationTable) => {
-    const held = serviceKeys.flatMap((key) => table.assignmentOf(key) ?? [])
+    const held = serviceKeys.flatMap((key) => table.getAssignment(key) ?? [])
     for (const a of held)
       for (const b of held) {
         if (a.terms.key >= b.terms.key || !a.addresses.some((ip) => b.addresses.includes(ip))) continue
@@ -107,7 +107,7 @@ test("for any status, one reconcile converges and a restart changes nothing", (t
   const restarted = (table: AllocationTable, except: string) => {
     const next = new AllocationTable(table.pools)
     for (const key of serviceKeys) {
-      const held = key === except ? undefined : table.assignmentOf(key)
+      const held = key === except ? undefined : table.getAssignment(key)
       if (held !== undefined) next.adopt(held)
     }
     return next
@@ -152,7 +152,7 @@ test("FreeAddressIndex returns the lowest free address after any sequence of cha
         else taken.delete(number)
         let lowest: bigint | undefined
         for (let n = 30n; n >= 10n; n--) if (usable(n) && !taken.has(n)) lowest = n
-        t.is(space.lowest(), lowest)
+        t.is(space.findLowest(), lowest)
       }
     }),
   )

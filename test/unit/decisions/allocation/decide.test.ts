@@ -345,7 +345,7 @@ for (const [
     t.true(reasons.length > 0)
     for (const reason of reasons) t.not(describeAllocationReason(reason), "")
     // The table matches the decision, unless the Service's families are invalid.
-    if (decision.pool !== undefined) t.deepEqual(table.assignmentOf("ns/web")?.addresses, decision.ingress as never)
+    if (decision.pool !== undefined) t.deepEqual(table.getAssignment("ns/web")?.addresses, decision.ingress as never)
     const present = web.ingress.map(({ ip }) => ip)
     // A fully served Service is not written just to add the condition.
     const reported = decision.condition !== undefined && (decision.state !== "assigned" || decision.isWaitingForRelease)

@@ -111,7 +111,7 @@ test("a shared address is offered when it is lower than any free one", (t) => {
   take(table, terms("a", k))
   t.is(take(table, terms("b", { ...k, ports: ["TCP/81"] })), "10.0.0.0")
   t.is(take(table, terms("c", k)), "10.0.0.1")
-  t.is(table.counters().assigned.ipv4, 2n)
+  t.is(table.getCounters().assigned.ipv4, 2n)
   table.release("a")
   t.is(take(table, terms("d", k)), "10.0.0.0", "the port is free again")
 })
@@ -125,4 +125,4 @@ for (const [addresses, avoidBuggyIPs, ipv4, ipv6] of [
   [["fc00::/64", "fc01::/64"], false, 0n, 9223372036854775807n],
 ] as const)
   test(`capacity of ${addresses.join(" ")}${avoidBuggyIPs ? " without buggy ones" : ""}`, (t) =>
-    t.deepEqual(allocatorFor({ addresses, avoidBuggyIPs }).counters().available, { ipv4, ipv6 }))
+    t.deepEqual(allocatorFor({ addresses, avoidBuggyIPs }).getCounters().available, { ipv4, ipv6 }))
