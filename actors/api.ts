@@ -30,6 +30,7 @@ export type ApiMessage =
   | { readonly kind: "synced"; readonly services: ReadonlySet<ServiceKey>; readonly nodes: ReadonlySet<string> }
   | { readonly kind: "connection"; readonly connected: boolean; readonly reason: string }
 
+/** The resources to watch, and the actor that receives them. */
 export interface ApiConfig {
   readonly api: ClusterApi
   readonly watched: WatchSelection

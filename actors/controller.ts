@@ -4,20 +4,17 @@ import type { ActorRef } from "../supervision/reference.ts"
 import { allocatorActor } from "./allocator/allocator.ts"
 import { statusWriterActor } from "./allocator/writer.ts"
 import { apiActor } from "./api.ts"
-import type { HistoryCommand } from "./history/messages.ts"
 import { serviceConditionsActor } from "./service-conditions/service-conditions.ts"
 import type { AllocatorConfig } from "./allocator/allocator-state.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 
 /** The settings of the controller's supervision tree. */
-export interface ControllerConfig extends Pick<AllocatorConfig, "retention" | "probeStore"> {
+export interface ControllerConfig extends Pick<AllocatorConfig, "history" | "retention" | "probeStore"> {
   readonly api: ClusterApi
   /** The class of the managed Services (`--lb-class`). If absent, Services without a class are managed. */
   readonly loadBalancerClass?: string
   /** The namespace of the custom resources, for messages. */
   readonly namespace?: string
-  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<HistoryCommand>
   /** Returns true if this controller is the leader. Called at each start. Absent without leader election. */
   readonly isLeader?: () => boolean
 }

@@ -1,3 +1,4 @@
+import type { AnnouncerConfig } from "./announcer/wiring.ts"
 import type { GossipCommand, GossipCounters, Keyring } from "../cluster/messages.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import type { ConfigurationSnapshot } from "../config/snapshot.ts"
@@ -18,18 +19,19 @@ import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type { PeeringThreadName, RequiredPeeringThreads, PeersCommand, PeersStatus } from "./peers/messages.ts"
 import { peersActor } from "./peers/peers.ts"
-import type { HistoryCommand } from "./history/messages.ts"
 import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
 import type { ObserverRequest, ProbeCommand } from "./probe/messages.ts"
 import { probeActor } from "./probe/probe.ts"
 import type { PasswordSecretReader } from "./peers/sessions.ts"
-import type { ReportsCommand } from "./reports/messages.ts"
 import { reportsActor } from "./reports/reports.ts"
 import type { BgpCommand, PeerList, PeersUpdate, PrefixRoutes, RoutesReport } from "./session/messages.ts"
 
 /** The settings of the speaker's supervision tree. */
-export interface SpeakerConfig {
-  readonly nodeName: string
+export interface SpeakerConfig
+  extends Pick<
+    AnnouncerConfig,
+    "nodeName" | "loadBalancerClass" | "ignoreExcludeLoadBalancer" | "livenessConfig" | "history"
+  > {
   readonly api: ClusterApi
   readonly threads: {
     /** The gossip thread. Absent if gossip is off; every Node then counts as alive. */
@@ -44,22 +46,12 @@ export interface SpeakerConfig {
   }
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: PasswordSecretReader }
-  readonly loadBalancerClass?: string
-  readonly ignoreExcludeLoadBalancer?: boolean
-  /** The settings of fast fail-over and conflict detection, which need gossip. Absent if both are off. */
-  readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
   /** An out-of-band store that detects split brains. Absent if none is configured. */
   readonly witness?: { readonly store: WitnessStore; readonly onSplit: SplitBrainAction }
   /** The ports on which other nodes are probed. Needs gossip. Absent if nodes are not probed. */
   readonly nodeWatch?: NodeProbePorts
   /** Label selector of the speaker Pods, whose addresses gossip joins. */
   readonly memberlistLabels?: string
-  /** How long elections wait for a complete member list after gossip starts. */
-  readonly settleMs?: number
-  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<HistoryCommand>
-  /** The time limit for leaving gossip and closing BGP sessions. The Pod's grace period is two seconds. */
-  readonly leaveMs?: number
 }
 
 /** The messages that the daemon sends to `/speaker`. */
@@ -87,10 +79,8 @@ type Message =
   | RequiredPeeringThreads
   /** The BGP or BFD thread has been unused for `unneededMs`. */
   | { readonly kind: "unneeded"; readonly thread: PeeringThreadName }
-  | { readonly kind: "announcer-started" }
-  | { readonly kind: "peers-started" }
+  | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
   | { readonly kind: "reports-started" }
-  | { readonly kind: "api-started" }
   | { readonly kind: "api-exited" }
   | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot }
   | Layer2Table
@@ -105,7 +95,6 @@ interface SpeakerState {
   /** The state of the BGP and BFD threads. */
   readonly bgpThreads: Readonly<Record<PeeringThreadName, "absent" | "starting" | "running">>
   readonly peers: ActorRef<PeersCommand>
-  readonly reports: ActorRef<ReportsCommand>
   readonly announcer: ActorRef<AnnouncerCommand>
   readonly probe: ActorRef<ProbeCommand> | undefined
   readonly nodeWatch: ActorRef<NodeWatchMessage> | undefined
@@ -127,12 +116,12 @@ interface SpeakerState {
 
 /**
  *     /speaker
- *      ├ cluster     thread: gossip, when there is one
+ *      ├ cluster     thread: gossip, unless it is off
  *      ├ layer2      thread: ARP and NDP
  *      ├ bgp         thread: BGP sessions, while this node has a BGPPeer
- *      ├ bfd         thread: BFD sessions, while BFD watches a peer
- *      ├ witness     claims in a store, when there is one
- *      ├ node-watch  which other nodes are silent, when there is gossip
+ *      ├ bfd         thread: BFD sessions, while a peer uses BFD
+ *      ├ witness     split-brain detection through an external store, if configured
+ *      ├ node-watch  reports unresponsive nodes, unless gossip is off
  *      ├ reports     status objects and Events
  *      ├ peers       desired BGP sessions and routes
  *      ├ announcer   elections and routes
@@ -215,7 +204,6 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         loadBalancerClass,
         ignoreExcludeLoadBalancer,
         livenessConfig: config.livenessConfig,
-        settleMs: config.settleMs ?? 2000,
       }),
       // The mailbox is large because the initial list arrives at once. A dropped object would be missing until it changes.
       mailbox: { capacity: 1_000_000, overflow: "drop-newest" },
@@ -233,7 +221,6 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       bfd,
       bgpThreads: { bgp: "absent", bfd: "absent" },
       peers,
-      reports,
       announcer,
       probe,
       nodeWatch,
@@ -318,7 +305,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
 const noRoutes: RoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
 const emptyPeersStatus: PeersStatus = { sessions: [], bfd: [] }
 /** How long a status request waits for the `peers` actor. */
-const peersAnswerMs = 500
+const peersTimeoutMs = 500
 
 /**
  * Adds the state of the BGP sessions to a request and forwards it to the announcer, without blocking this actor. After
@@ -332,7 +319,7 @@ async function forwardWithPeersStatus(
   const reply = await context.ask<PeersCommand, PeersStatus>(
     peers,
     (replyTo) => ({ kind: "status", replyTo }),
-    peersAnswerMs,
+    peersTimeoutMs,
   )
   context.send(announcer, { ...request, bgp: reply.ok ? reply.value : emptyPeersStatus })
 }
@@ -419,8 +406,10 @@ function spawnApi({ config, announcer }: SpeakerState, context: Context<Message>
  * take-over then.
  */
 const handOverMs = 250
+/** The time limit for leaving gossip and closing BGP sessions. The Pod's grace period is two seconds. */
+const leaveMs = 1_200
 /** The time limit for electing the successors of all Services. */
-const prepareMs = 500
+const planTimeoutMs = 500
 
 /**
  * Shuts the speaker down (make before break). First the layer 2 thread gets the addresses to hand over. Then the speaker leaves
@@ -431,17 +420,16 @@ async function shutDown(
   replyTo: ActorRef<{ readonly kind: "shut-down" }>,
   context: Context<Message>,
 ): Promise<SpeakerState> {
-  const { gossip, api, config } = state
-  const leaveMs = config.leaveMs ?? 1200
+  const { gossip, api } = state
   context.log.info("starting shutdown", { op: "shutdown" })
   if (api !== undefined) context.stop(api)
-  const prepared = await requestShutdownPlan(state, context)
+  const plan = await requestShutdownPlan(state, context)
   await Promise.all([
     gossip && context.ask<GossipCommand, { kind: "left" }>(gossip, (replyTo) => ({ kind: "leave", replyTo }), leaveMs),
-    closeSessions(state, leaveMs, context),
-    prepared && handOver(state, prepared, leaveMs, context),
+    closeSessions(state, context),
+    plan && handOver(state, plan, context),
   ])
-  if (gossip !== undefined && prepared === undefined)
+  if (gossip !== undefined && plan === undefined)
     await new Promise<void>((done) => void context.environment.timers.after(handOverMs, done))
   context.log.info("done", { op: "shutdown" })
   context.send(replyTo, { kind: "shut-down" })
@@ -458,8 +446,8 @@ async function requestShutdownPlan(
 ): Promise<ShutdownPlan | undefined> {
   if (config.livenessConfig !== undefined && gossip !== undefined) {
     const createRequest = (replyTo: ActorRef<ShutdownPlan>): AnnouncerCommand => ({ kind: "leave", replyTo })
-    const prepared = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, createRequest, prepareMs)
-    if (prepared.ok) return prepared.value
+    const plan = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, createRequest, planTimeoutMs)
+    if (plan.ok) return plan.value
   }
   // A later update must not reopen BGP sessions.
   context.stop(announcer)
@@ -470,7 +458,6 @@ async function requestShutdownPlan(
 async function handOver(
   { layer2 }: SpeakerState,
   { handOverCount, withoutSuccessor }: ShutdownPlan,
-  leaveMs: number,
   context: Context<Message>,
 ): Promise<void> {
   const logFields = { op: "shutdown", event: "handOver" }
@@ -497,7 +484,7 @@ async function handOver(
 }
 
 /** Closes BGP before BFD, because a router may treat the end of BFD as a path failure. */
-async function closeSessions(state: SpeakerState, leaveMs: number, context: Context<Message>) {
+async function closeSessions(state: SpeakerState, context: Context<Message>) {
   const { bgp, bfd, bgpThreads, peers } = state
   // The BGP thread gets no more updates.
   context.stop(peers)

@@ -36,6 +36,7 @@ export interface DeadNodeLimits {
   readonly atOnce: number
 }
 
+/** A rule that contributed to the verdict on a node. */
 export type DeadNodeReason =
   | { readonly rule: "silent"; readonly to: readonly string[]; readonly forMs: number }
   | { readonly rule: "answers"; readonly to: string }
@@ -56,7 +57,7 @@ export type DeadNodeReason =
 export type DeadNodeVerdict = Verdict<"dead" | "not-dead", DeadNodeReason>
 
 /** Time for delayed reports to arrive after an outage of the API server. */
-const settledMs = 10_000
+const minConnectedMs = 10_000
 
 /**
  * Decides whether a node is dead. A false positive removes healthy Pods, whereas Kubernetes detects a dead node anyway
@@ -91,7 +92,7 @@ export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
     )
   if (known.isCordoned) return decideNotDead(silent, { rule: "cordoned" })
   if (forMs < limits.afterMs) return decideNotDead(silent, { rule: "too-short", afterMs: limits.afterMs })
-  if (evidence.connectedForMs < settledMs) return decideNotDead(silent, { rule: "recent-api-outage" })
+  if (evidence.connectedForMs < minConnectedMs) return decideNotDead(silent, { rule: "recent-api-outage" })
   const others = new Set(reports.flatMap(([, { silentForMs }]) => [...silentForMs.keys()]))
   const lost = [...others].filter(
     (other) => other !== node && !dead.has(other) && nodes.get(other)?.isNotReady === false,

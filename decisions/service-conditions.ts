@@ -13,6 +13,7 @@ export interface ServiceConditionDefinition {
   readonly detailedReasons?: readonly FindingReason[]
   /** The condition's status while a speaker reports one of `reasons`. */
   readonly status: ServiceCondition["status"]
+  /** The condition to write when no speaker reports the problem any longer. */
   readonly resolved: ServiceCondition
   /** The reason of the Event that the controller records. Absent if the speakers record their own. */
   readonly event?: string
@@ -61,11 +62,11 @@ export function decideCondition(
 ): ServiceCondition | undefined {
   const isCurrent = present?.status === status
   const byReason = Map.groupBy(all, ({ reason }) => reason)
-  const enough = all.filter(
+  const confirmed = all.filter(
     ({ reason, nodes = 1 }) => reasons.includes(reason) && (byReason.get(reason)?.length ?? 0) >= nodes,
   )
   const explaining = all.filter(({ reason }) => detailedReasons.includes(reason))
-  const claims = enough.length > 0 && explaining.length > 0 ? explaining : enough
+  const claims = confirmed.length > 0 && explaining.length > 0 ? explaining : confirmed
   if (claims.length === 0) return isCurrent ? resolved : undefined
   // Speakers word the same finding differently. Keep the current message while one of them still reports it.
   if (isCurrent && claims.some(({ message }) => message === present.message)) return undefined

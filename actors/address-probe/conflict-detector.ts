@@ -9,6 +9,7 @@ import type { Environment, NetworkInterface } from "../../supervision/environmen
 import type { ActorRef } from "../../supervision/reference.ts"
 import { compileInterfacePattern, decideInterfaceUse } from "../layer2/selection.ts"
 
+/** The configuration of the thread that probes addresses. */
 export interface ConflictDetectorConfig {
   /** A regular expression in Go's syntax for the names of interfaces that are not probed. */
   readonly excludeInterfaces?: string
@@ -99,10 +100,6 @@ async function probe(
 function buildProbeFrame({ mac, addresses }: NetworkInterface, target: Ip, isRetry: boolean): Uint8Array {
   if (getIpFamily(target) === "ipv4") return buildArpRequestFrame({ mac, senderIp: undefined, target, to: undefined })
   const linkLocal = isRetry ? addresses.find(({ address }) => address.startsWith("fe80:")) : undefined
-  return buildSolicitationFrame({
-    mac,
-    senderIp: parseIp(linkLocal?.address ?? "") ?? ("::" as Ip),
-    target,
-    to: undefined,
-  })
+  const senderIp = parseIp(linkLocal?.address ?? "") ?? ("::" as Ip)
+  return buildSolicitationFrame({ mac, senderIp, target, to: undefined })
 }

@@ -35,6 +35,7 @@ export interface AllocatorConfig {
   readonly probeStore?: ConfigMapStore
 }
 
+/** The allocator's record of a pool and its actor. */
 export interface PoolActorEntry {
   readonly pool: Pool
   readonly ref: ActorRef<PoolMessage>
@@ -43,6 +44,7 @@ export interface PoolActorEntry {
   counters: PoolCounters | undefined
 }
 
+/** The allocator's record of a Service and its actor. `last` is the result of its latest reconcile. */
 export interface ServiceActorEntry {
   facts: ServiceFacts
   readonly ref: ActorRef<ServiceReconcileRequest>
@@ -62,6 +64,7 @@ interface RunningReconcile {
   mayHaveChanged: boolean
 }
 
+/** The allocator's state. It is changed in place. */
 export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolActorEntry>
@@ -153,11 +156,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
 }
 
 /** Sorts Services by descending number of addresses, then by key. If two have the same address, the first keeps it. */
-export const sortForAdoption = (
-  services: Iterable<
-    readonly [ServiceKey, Pick<ServiceActorEntry, "facts"> & { readonly last: LastAssignment | undefined }]
-  >,
-): ServiceKey[] =>
+export const sortForAdoption = (services: Iterable<readonly [ServiceKey, AdoptionCandidate]>): ServiceKey[] =>
   Array.from(services, ([key, { facts, last }]) => ({
     key,
     count: last?.assignment?.addresses.length ?? getIngressIps(facts).length,
@@ -165,7 +164,10 @@ export const sortForAdoption = (
     .sort((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1))
     .map(({ key }) => key)
 
-type LastAssignment = Pick<ServiceReconcileResult, "assignment">
+interface AdoptionCandidate {
+  readonly facts: ServiceFacts
+  readonly last: Pick<ServiceReconcileResult, "assignment"> | undefined
+}
 
 /** Queues a Service for a decision. Ignores unknown keys. */
 export function enqueueService(state: AllocatorState, key: ServiceKey): void {

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { type AllocatorConfig, type AllocatorState, enqueueService, createAllocatorState } from "./allocator-state.ts"
@@ -6,7 +7,7 @@ import type { AllocatorInternalMessage, AllocatorMessage, AllocatorContext } fro
 import { countAddressesInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
 import { areAllPoolsUp, applyPoolConfiguration } from "./pool-set.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
-import { serviceAllocationActor } from "./service.ts"
+import { serviceAllocationActor, type ServiceAllocationConfig } from "./service.ts"
 import {
   startResync,
   onAddressReleased,
@@ -113,8 +114,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       return context.send(message.replyTo, collectAllocatorMetrics(state))
     case "explain": {
       const entry = state.services.get(message.key)
-      const last = entry?.last
-      const { assignment, verdict } = last ?? { assignment: undefined, verdict: undefined }
+      const { assignment, verdict } = entry?.last ?? {}
       return context.send(message.replyTo, entry && { service: entry.facts, assignment, verdict })
     }
     case "endpoints":
@@ -150,15 +150,8 @@ function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", 
   if (mac === undefined || key === undefined || uid === undefined) return
   const message = `Skipped ${address}: the host with MAC ${mac} answered a probe for it`
   context.log.warn(message, { op: "allocateIPs", service: key, ip: address, mac })
-  const event = {
-    key,
-    uid,
-    type: "Warning",
-    reason: "AddressSkipped",
-    message,
-    component: "metallb-controller",
-  } as const
-  context.send(state.config.writer, { kind: "event", event })
+  const event = { key, uid, type: "Warning", reason: "AddressSkipped", message } as const
+  context.send(state.config.writer, { kind: "event", event: { ...event, component: "metallb-controller" } })
 }
 
 /**
@@ -194,7 +187,7 @@ function onServiceUpdated(
   } else {
     if (!needsReconcile(service)) return
     const { writer, history } = state.config
-    const config = { key, allocator: context.self, writer, ...(history && { history }) }
+    const config = omitUndefined<ServiceAllocationConfig>({ key, allocator: context.self, writer, history })
     const ref = context.spawn({ id: `services/${key}`, actor: serviceAllocationActor, config })
     state.services.set(key, {
       facts: service,

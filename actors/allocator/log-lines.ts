@@ -6,7 +6,7 @@ import {
 } from "../../decisions/allocation/reasons.ts"
 import type { PendingEvent } from "../../decisions/allocation/outcome.ts"
 
-export interface LogLine {
+interface LogLine {
   readonly level: LogSeverity
   readonly message: string
   readonly fields: Readonly<Record<string, unknown>>
@@ -47,13 +47,10 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       return [buildClearLine("error", "Failed to retrieve lbIPs family", { reason: "nolbIPsIPFamily" })]
     case "service-family-unknown":
       return [buildClearLine("error", "Failed to retrieve clusterIPs family", { reason: "noclusterIPsIPFamily" })]
-    case "not-kept":
-      return [
-        buildClearLine("info", "current IP not allowed by config, clearing", {
-          error: describeAllocationRefusal(reason.refusal),
-          ip: reason.addresses,
-        }),
-      ]
+    case "not-kept": {
+      const fields = { error: describeAllocationRefusal(reason.refusal), ip: reason.addresses }
+      return [buildClearLine("info", "current IP not allowed by config, clearing", fields)]
+    }
     case "other-pool-requested": {
       const message = "user requested a different pool than the one currently assigned"
       return [buildClearLine("info", message, { reason: "differentPoolRequested", pool: reason.pool })]
@@ -83,19 +80,15 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       return [{ level: "error", message: "IP allocation failed", fields }]
     }
     case "not-restored":
-    case "retention-overridden":
-      return [
-        {
-          level: "info",
-          message: describeAllocationReason(reason),
-          fields: { op: "addressRetention", ip: reason.address },
-        },
-      ]
+    case "retention-overridden": {
+      const fields = { op: "addressRetention", ip: reason.address }
+      return [{ level: "info", message: describeAllocationReason(reason), fields }]
+    }
     case "address-in-use":
-    case "not-probed":
-      return [
-        { level: "warn", message: describeAllocationReason(reason), fields: { op: "allocateIPs", ip: reason.address } },
-      ]
+    case "not-probed": {
+      const fields = { op: "allocateIPs", ip: reason.address }
+      return [{ level: "warn", message: describeAllocationReason(reason), fields }]
+    }
     case "family-changed":
     case "kept":
     case "pool-skipped":

@@ -41,6 +41,7 @@ export type PoolMessage =
   | { readonly kind: "request"; readonly request: PoolRequest; readonly replyTo: ActorRef<PoolReply> }
   | { readonly kind: "release"; readonly key: ServiceKey }
 
+/** A pool actor's reply to `adopt` and `request`. */
 export type PoolReply =
   | { readonly kind: "response"; readonly response: PoolResponse }
   /** The pool actor has restarted and does not yet know which addresses are free. */
@@ -67,6 +68,7 @@ export interface PoolActorDirectory {
   readonly exhausted: ReadonlySet<string>
 }
 
+/** A Service actor's reply to a `ServiceReconcileRequest`. */
 export interface ServiceReconcileResult {
   /** The result is `retry` if a pool was unavailable, so that no decision was made. */
   readonly kind: "done" | "retry"
@@ -90,6 +92,7 @@ export type StatusWriterMessage =
   | { readonly kind: "configuration-report"; readonly condition: ConfigurationCondition }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<StatusWriterMetrics> }
 
+/** The values of the status writer's metrics. */
 export interface StatusWriterMetrics {
   /** The work queue metrics of Service status writes. A conflict counts as an error. */
   readonly writing: WorkQueueCounts
@@ -113,8 +116,7 @@ export type AllocatorInternalMessage =
       readonly outcome: ServiceReconcileResult | undefined
       readonly hasTimedOut: boolean
     }
-  | { readonly kind: "retry" }
-  | { readonly kind: "pool-statuses-due" }
+  | { readonly kind: "retry" | "pool-statuses-due" }
   | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
   | { readonly kind: "probe-results"; readonly data: ConfigMapData }
   /** A ConfigMap request has completed, or a watched ConfigMap has changed. */

@@ -5,8 +5,10 @@ import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
 const emptyCounters: PoolCounters = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
 
+/** Counts the assigned addresses of both families. */
 export const countAddressesInUse = ({ assigned }: PoolCounters): bigint => assigned.ipv4 + assigned.ipv6
 
+/** Converts a pool's counters to the status of its IPAddressPool. */
 export const toPoolStatus = (name: string, { assigned, available }: PoolCounters): PoolStatus => ({
   name,
   assignedIPv4: assigned.ipv4,

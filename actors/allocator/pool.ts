@@ -3,7 +3,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { handlePoolRequest } from "../../decisions/allocation/allocation-table.ts"
-import type { AllocatorInternalMessage, PoolMessage, PoolReply } from "./messages.ts"
+import type { AllocatorInternalMessage, PoolMessage } from "./messages.ts"
 import { PoolAllocator, type PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
 export interface PoolActorConfig {
@@ -42,19 +42,16 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
         return state
       case "adopt": {
         const response = state.addresses.assign(message.terms, message.addresses)
-        reply(message.replyTo, { kind: "response", response }, context)
+        context.send(message.replyTo, { kind: "response", response })
         return sendCountersIfChanged(state, context)
       }
       case "request": {
         if (!state.isServing) {
-          reply(message.replyTo, { kind: "not-serving" }, context)
+          context.send(message.replyTo, { kind: "not-serving" })
           return state
         }
-        reply(
-          message.replyTo,
-          { kind: "response", response: handlePoolRequest(state.addresses, message.request) },
-          context,
-        )
+        const response = handlePoolRequest(state.addresses, message.request)
+        context.send(message.replyTo, { kind: "response", response })
         return sendCountersIfChanged(state, context)
       }
       case "release":
@@ -65,13 +62,9 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
   },
 }
 
-const reply = (to: ActorRef<PoolReply>, response: PoolReply, context: Context<PoolMessage>) =>
-  context.send(to, response)
-
 function sendCountersIfChanged(state: PoolState, context: Context<PoolMessage>): PoolState {
   const counters = state.addresses.getCounters()
-  const same = isDeepStrictEqual(counters, state.lastSent)
-  return same ? state : sendCounters({ ...state, lastSent: counters }, context)
+  return isDeepStrictEqual(counters, state.lastSent) ? state : sendCounters({ ...state, lastSent: counters }, context)
 }
 
 function sendCounters(state: PoolState, context: Context<PoolMessage>): PoolState {

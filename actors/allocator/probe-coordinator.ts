@@ -1,3 +1,4 @@
+import { setOrDelete } from "../../common/collections.ts"
 import {
   type AddressProbeRequest,
   decodeProbeResult,
@@ -70,8 +71,7 @@ export class ConflictProbeCoordinator {
 
   /** Sets the address whose probe result a Service waits for. Undefined ends the wait. */
   setWaiting(key: ServiceKey, address: Ip | undefined): void {
-    if (address === undefined) this.#waiting.delete(key)
-    else this.#waiting.set(key, address)
+    setOrDelete(this.#waiting, key, address)
   }
 
   /** Returns true if the Service's probe has timed out, so that its next decision need not wait. Clears that flag. */
@@ -151,10 +151,8 @@ export class ConflictProbeCoordinator {
     this.#results.delete(address)
     this.#reservations.setProbeStatus(address, status)
     if (status === undefined) return
-    this.#results.set(address, {
-      status,
-      untilMs: this.#context.environment.clock.monotonicMs() + validForMs[status.kind],
-    })
+    const untilMs = this.#context.environment.clock.monotonicMs() + validForMs[status.kind]
+    this.#results.set(address, { status, untilMs })
     const [oldest] = this.#results.keys()
     if (this.#results.size > maxResults && oldest !== undefined) this.#setResult(oldest, undefined)
   }

@@ -14,8 +14,8 @@ import { findPendingProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 /*
- * The timeout of one reconcile. Services are reconciled one at a time, which makes allocation deterministic. After a
- * start, a pool change or a pool crash, all existing addresses are registered before any new one is assigned.
+ * Services are reconciled one at a time, which makes allocation deterministic. After a start, a pool change or a pool
+ * crash, all existing addresses are registered with the pools (adopted) before any new one is assigned.
  */
 
 const reconcileTimeoutMs = 60_000
@@ -56,18 +56,13 @@ function isSettled(last: ServiceReconcileResult | undefined, changed: ReadonlySe
 /** Starts the next queued reconcile, unless one is running or the allocator is not initialized. */
 export function reconcileNext(state: AllocatorState, context: AllocatorContext): void {
   const { running, isSynced, snapshot, pools, arePoolsUp } = state
-  if (
-    running !== undefined ||
-    !isSynced ||
-    snapshot === undefined ||
-    !arePoolsUp ||
-    state.retentionSync?.isLoaded === false
-  )
-    return
+  const isInitialized = isSynced && snapshot !== undefined && arePoolsUp && state.retentionSync?.isLoaded !== false
+  if (running !== undefined || !isInitialized) return
   if (state.phase === "adopting") {
     const [key] = state.adopting
     if (key !== undefined) return startReconcile(state, key, "adopt", context)
-    if ([...state.crashed.values()].includes("adopt")) return // The addresses of a Service whose actor crashed during adoption are not registered yet.
+    // The addresses of a Service whose actor crashed during adoption are not registered yet.
+    if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
     // The retained addresses, which affect the order, may have been loaded after these Services were queued.
@@ -171,7 +166,7 @@ export function onReconciled(
   entry.last = { ...outcome, verdict: withoutSkippedPools(outcome.verdict) ?? entry.last?.verdict }
   if (entry.last.verdict?.decision.isWaitingForRelease) {
     state.waitingForRelease.add(key)
-    if (mayHaveChanged) enqueueService(state, key) // An address was released during this reconcile, so the decision may be out of date.
+    if (mayHaveChanged) enqueueService(state, key)
   } else state.waitingForRelease.delete(key)
   // A failed adoption needs no retry, because the pool's restart triggers a resync.
   if (mode === "converge" && outcome.kind === "retry") {
@@ -189,12 +184,8 @@ function recordVerdict(
   context: AllocatorContext,
 ): void {
   const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
-  state.reservations.retention.update(
-    entry.facts,
-    addresses,
-    state.directory.definitions,
-    context.environment.clock.wallMs(),
-  )
+  const nowMs = context.environment.clock.wallMs()
+  state.reservations.retention.update(entry.facts, addresses, state.directory.definitions, nowMs)
   const pendingProbe = findPendingProbe(reasons)
   state.probes?.setWaiting(entry.facts.key, pendingProbe)
   if (pendingProbe !== undefined) return

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { quoteText } from "../../common/plain-text.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
@@ -190,14 +191,8 @@ async function decideAndApply(
     exchanges.push({ request: step.value, response: handled.response })
     step = steps.next(handled.response)
   }
-  const hasPendingWrite = applyVerdict(
-    current,
-    observed,
-    step.value,
-    { pools: pools.definitions, hints, exchanges },
-    findOverwriter(state, observed),
-    context,
-  )
+  const inputs = { service: observed.effective, pools: pools.definitions, hints, exchanges }
+  const hasPendingWrite = applyVerdict(current, observed, step.value, inputs, findOverwriter(state, observed), context)
   return [{ ...current, hasPendingWrite }, toResult("done", current, step.value, mayHaveReleased(state, current))]
 }
 
@@ -237,10 +232,8 @@ async function sendRequest(
   if (!reply.ok || reply.value.kind === "not-serving") return undefined
   const { response } = reply.value
   if (!response.ok || request.dryRun) return { state, response }
-  return {
-    state: replaceAssignment(state, applyGrant(state.assignment, request, response.value), pools, context),
-    response,
-  }
+  const assignment = applyGrant(state.assignment, request, response.value)
+  return { state: replaceAssignment(state, assignment, pools, context), response }
 }
 
 /** Replaces the Service's assignment, and releases its addresses in all other pools. */
@@ -270,36 +263,28 @@ function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
   { decision, reasons }: AllocationVerdict,
-  inputs: Omit<AllocationInputs, "service">,
+  inputs: AllocationInputs,
   overwrittenBy: string | undefined,
   context: Self,
 ): boolean {
   const { key, writer, history } = state
   const { facts, pendingWrite, effective } = observed
-  // A reconcile that changes nothing is not logged.
-  for (const { level, message, fields } of decision.hasChanged ? buildAllocationLogLines(reasons, decision.events) : [])
-    context.log[level](message, { service: key, ...fields })
-  if (decision.hasChanged && decision.ingress.length === 0 && getIngressIps(effective).length > 0) {
-    const message = "removed loadbalancer from service, services will be reprocessed"
-    context.log.info(message, { event: "serviceUpdated", service: key })
-  }
-  const events = overwrittenBy ? [...decision.events, buildOverwrittenEvent(overwrittenBy)] : decision.events
-  for (const event of decision.hasChanged ? events : []) {
-    const whole = { key, uid: facts.uid, component: "metallb-controller", ...event }
-    context.send(writer, { kind: "event", event: whole })
-  }
-  if (decision.hasChanged && history !== undefined) {
-    const atMs = context.environment.clock.wallMs()
-    const decided = {
-      atMs,
-      service: key,
-      before: getIngressIps(effective),
-      decision,
-      reasons,
-      ...(overwrittenBy !== undefined && { overwrittenBy }),
-      inputs: { service: effective, ...inputs },
+  // A reconcile that changes nothing is not logged or recorded.
+  if (decision.hasChanged) {
+    const before = getIngressIps(effective)
+    for (const { level, message, fields } of buildAllocationLogLines(reasons, decision.events))
+      context.log[level](message, { service: key, ...fields })
+    if (decision.ingress.length === 0 && before.length > 0) {
+      const message = "removed loadbalancer from service, services will be reprocessed"
+      context.log.info(message, { event: "serviceUpdated", service: key })
     }
-    context.send(history, { kind: "addresses-decided", ...decided })
+    for (const event of overwrittenBy ? [...decision.events, buildOverwrittenEvent(overwrittenBy)] : decision.events)
+      context.send(writer, { kind: "event", event: { key, uid: facts.uid, component: "metallb-controller", ...event } })
+    if (history !== undefined) {
+      const atMs = context.environment.clock.wallMs()
+      const decided = { atMs, service: key, before, decision, reasons, overwrittenBy, inputs }
+      context.send(history, omitUndefined<HistoryCommand>({ kind: "addresses-decided", ...decided }))
+    }
   }
   const desired = buildDesiredStatus(facts, effective, decision, predatesWrite(pendingWrite, facts))
   if (desired !== undefined) context.send(writer, { kind: "desire", service: facts, desired })

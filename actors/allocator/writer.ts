@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
@@ -26,7 +27,6 @@ type Message =
 
 /** The state of one Service's status write. */
 interface Entry extends PendingWrite {
-  readonly service: ServiceFacts
   /**
    * The resource version that the write requires: the one from the watch, or the one from this actor's own later write.
    */
@@ -121,16 +121,15 @@ function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredS
   }
   const current = { ...entry, isSettled: false }
   const isStale = entry.basedOn.includes(service.resourceVersion)
-  if (isStale && isSameStatus(entry.next?.desired ?? entry.desired, desired)) entries.set(service.key, current)
+  if (isStale && isDeepStrictEqual(entry.next?.desired ?? entry.desired, desired)) entries.set(service.key, current)
   else if (entry.phase === "in-flight") entries.set(service.key, { ...current, next: { service, desired } })
   // Keep the backoff: a write against the same version would fail again.
-  else if (isStale && entry.phase === "delayed") entries.set(service.key, { ...current, service, desired })
+  else if (isStale && entry.phase === "delayed") entries.set(service.key, { ...current, desired })
   else makeReady(state, service.key, updateEntry(current, service, desired))
 }
 
 const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entry => ({
   uid: service.uid,
-  service,
   desired,
   resourceVersion: service.resourceVersion,
   basedOn: [service.resourceVersion],
@@ -144,10 +143,9 @@ const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entr
 /** Replaces the desired status. If the watch lags behind our last write, keeps that write's resource version. */
 function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
-  const { next: _next, ...rest } = entry
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = listPossibleIngresses(entry)
-  return { ...rest, service, desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
+  return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
 }
 
 /** Returns the latest desired status, which may be queued behind a write in flight. */
@@ -165,13 +163,6 @@ function getLatestPendingWrite(entry: Entry | undefined): PendingWrite | undefin
  */
 const listPossibleIngresses = ({ baseIngresses, desired }: Entry) =>
   [...baseIngresses, desired.ingress].slice(-maxBaseIngresses)
-
-const isSameStatus = (a: DesiredServiceStatus, b: DesiredServiceStatus) =>
-  a.ingress.join() === b.ingress.join() &&
-  [a.annotations, a.conditions].every((part, i) => {
-    const other = [b.annotations, b.conditions][i] ?? {}
-    return JSON.stringify(Object.entries(part)) === JSON.stringify(Object.entries(other))
-  })
 
 function makeReady(state: WriterState, key: ServiceKey, entry: Entry): void {
   state.entries.set(key, { ...entry, phase: "ready" })
@@ -221,8 +212,7 @@ function onWriteCompleted(state: WriterState, key: ServiceKey, outcome: WriteOut
       outcome: outcome.kind,
     })
 
-  if (outcome.kind === "gone" && next === undefined) return removeEntry(state, key, context)
-  if (entry.isSettled && next === undefined) return removeEntry(state, key, context)
+  if ((outcome.kind === "gone" || entry.isSettled) && next === undefined) return removeEntry(state, key, context)
   const after: Entry =
     outcome.kind === "written"
       ? { ...entry, phase: "written", isWritten: true, resourceVersion: outcome.resourceVersion, failures: 0 }
@@ -250,6 +240,4 @@ const isSuccess = ({ kind }: WriteOutcome) => kind === "written" || kind === "go
 const addJitter = (ms: number, context: Context<Message>) =>
   ms * (0.8 + (0.4 * context.environment.random.u32()) / 2 ** 32)
 
-function withoutNext({ next: _next, ...entry }: Entry): Entry {
-  return entry
-}
+const withoutNext = ({ next: _, ...entry }: Entry): Entry => entry

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import type { EndpointFacts, ServiceKey } from "../../config/facts.ts"
+import type { EndpointFacts, ServiceKey, SpeakerPodFacts } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { versionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
@@ -62,7 +62,7 @@ import { selectStableEndpoints } from "./stabilizing-endpoints.ts"
  *                            └─ Services ─────────► ../reports
  *
  * Decides the affected Services when facts change, and publishes the result. Both steps are messages to itself (`evaluate-due`,
- * `flushPublications`), so all changes in the mailbox are handled in one batch.
+ * `flush`), so all changes in the mailbox are handled in one batch.
  * Recipients get only the keys that changed (`supervision/desired-state.ts`).
  */
 export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMessage> = {
@@ -162,11 +162,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (facts.isSynced) configure(state, context)
       return
     case "speaker-pods":
-      return onSpeakerPods(
-        state,
-        message.pods.map(({ podIP }) => podIP),
-        context,
-      )
+      return onSpeakerPods(state, message.pods, context)
     case "service-reports":
     case "silent-nodes":
       return // Only the controller watches these resources.
@@ -248,11 +244,10 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
         waitingFor: listServicesToDecide(facts.records, canDecide(state)),
       }
       return
-    case "drain-status":
-      return context.send(
-        message.replyTo,
-        computeDrainStatus(state, message.bgp, context.environment.clock.monotonicMs()),
-      )
+    case "drain-status": {
+      const nowMs = context.environment.clock.monotonicMs()
+      return context.send(message.replyTo, computeDrainStatus(state, message.bgp, nowMs))
+    }
     case "leave": {
       const { replyTo } = message
       const waitingFor = drain.isLeaving ? drain.waitingFor : listServicesToDecide(facts.records, canDecide(state))
@@ -289,13 +284,8 @@ function onSynced(
 function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, configuration, facts } = state
   if (configuration.facts === undefined) return
-  const { nodeName } = config
-  const { next, verdict } = applyConfigurationResources(
-    configuration,
-    configuration.facts,
-    config,
-    collectAnnouncements(facts.records),
-  )
+  const announcements = collectAnnouncements(facts.records)
+  const { next, verdict } = applyConfigurationResources(configuration, configuration.facts, config, announcements)
   state.configuration = next
   logConfigurationVerdict(verdict, configuration, context.log)
   if (verdict.kind === "accepted") context.send(config.stateHolder, verdict)
@@ -304,12 +294,15 @@ function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): v
   const hasChanged = condition !== configuration.reported
   if (config.history !== undefined && (hasChanged || verdict.kind === "accepted"))
     context.send(config.history, { kind: "configuration-checked", atMs: context.environment.clock.wallMs(), condition })
-  if (!hasChanged) return
-  config.api.reportConfiguration({ component: "speaker", nodeName, condition })
+  if (hasChanged) config.api.reportConfiguration({ component: "speaker", nodeName: config.nodeName, condition })
 }
 
-function onSpeakerPods(state: AnnouncerState, podIPs: readonly string[], context: Context<AnnouncerMessage>): void {
-  const addresses = [...new Set(podIPs)].filter((address) => address !== "").sort()
+function onSpeakerPods(
+  state: AnnouncerState,
+  pods: readonly SpeakerPodFacts[],
+  context: Context<AnnouncerMessage>,
+): void {
+  const addresses = [...new Set(pods.map(({ podIP }) => podIP))].filter((address) => address !== "").sort()
   if (isDeepStrictEqual(addresses, state.members.speakerAddresses)) return
   state.members = { ...state.members, speakerAddresses: addresses }
   const { membership } = state.members
@@ -350,9 +343,12 @@ function logJoinBlocker(
   timers.set("joining", joinWarningDelayMs, { kind: "joining-due", lastLogged: missing })
 }
 
+/** How long elections wait for a complete member list after gossip starts. */
+const memberListTimeoutMs = 2_000
+
 /** Starts the wait for the member list. The wait begins only after the join. */
-function scheduleAcceptMembers({ members, config }: AnnouncerState, context: Context<AnnouncerMessage>): void {
-  if (members.joined !== undefined) context.timers.set("settle", config.settleMs, { kind: "settle" })
+function scheduleAcceptMembers({ members }: AnnouncerState, context: Context<AnnouncerMessage>): void {
+  if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }
 
 function onMembership(state: AnnouncerState, membership: GossipMembership, context: Context<AnnouncerMessage>): void {

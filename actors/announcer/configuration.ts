@@ -43,6 +43,7 @@ export const createSpeakerConfiguration = (nowMs: () => number): SpeakerConfigur
   meter: createWorkQueueMeter(nowMs),
 })
 
+/** Whether the newest custom resources become active on this node. */
 export type ConfigurationVerdict =
   /** The resources are accepted. `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot; readonly notes: readonly string[] }
@@ -52,7 +53,7 @@ export type ConfigurationVerdict =
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
 /** Decides whether the resources become active on this node. Otherwise the previous configuration stays active. */
-export function decideConfiguration(
+function decideConfiguration(
   facts: ConfigurationFacts,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
   active: ConfigurationSnapshot | undefined,
@@ -69,31 +70,17 @@ export function decideConfiguration(
   return { kind: "accepted", snapshot, notes }
 }
 
-/**
- * Returns the condition for the ConfigurationState. A configuration that a Service blocks is an error, like an invalid
- * one.
- */
-export function toConfigurationCondition(verdict: ConfigurationVerdict): ConfigurationCondition {
-  const texts =
-    verdict.kind === "invalid"
-      ? verdict.errors.map(({ text }) => text)
-      : verdict.kind === "refused"
-        ? [describeRejectedConfiguration(verdict.service)]
-        : undefined
-  if (texts === undefined) {
-    const notes = "notes" in verdict ? verdict.notes : []
-    return { status: "True", reason: "Reconciled", message: notes.join("\n") }
-  }
+/** Returns the condition for the ConfigurationState. A configuration that a Service blocks counts as an error. */
+function toConfigurationCondition(verdict: ConfigurationVerdict): ConfigurationCondition {
+  if ("notes" in verdict) return { status: "True", reason: "Reconciled", message: verdict.notes.join("\n") }
+  const texts = verdict.kind === "invalid" ? verdict.errors.map(({ text }) => text) : listErrorTexts(verdict)
   return { status: "False", reason: "ConfigurationError", message: `configuration error: ${texts.join("\n")}` }
 }
 
-export const configurationRefusalMessage = "service has no configuration under new config"
-
-export const describeRejectedConfiguration = (service: ServiceKey): string =>
-  `${service}: ${configurationRefusalMessage}`
+const refusalMessage = "service has no configuration under new config"
 
 /** Formats a validation error with its object and field. */
-export const formatConfigurationError = ({ object, field, text }: ValidationError): string =>
+const formatConfigurationError = ({ object, field, text }: ValidationError): string =>
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
 
 /** Stores newer resources without activating them. */
@@ -133,7 +120,7 @@ export function applyConfigurationResources(
 
 function listErrorTexts(verdict: ConfigurationVerdict): readonly string[] {
   if (verdict.kind === "invalid") return verdict.errors.map(formatConfigurationError)
-  return verdict.kind === "refused" ? [describeRejectedConfiguration(verdict.service)] : []
+  return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
 /** Logs the verdict. A configuration that is refused again because of the same Service is logged only once. */
@@ -158,7 +145,7 @@ export function logConfigurationVerdict(
       return log.error("new configuration rejected", {
         op: "setConfig",
         service: verdict.service,
-        error: configurationRefusalMessage,
+        error: refusalMessage,
       })
   }
 }

@@ -5,7 +5,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import { decideBgp } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { isExcludedOnlyByDrain } from "../../decisions/announcement/layer2.ts"
+import { isExcludedOnlyByDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import { isReasonIgnoredByMetallb, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { decideService, type ServiceDecision } from "../../decisions/announcement/service.ts"
 import type { DrainedService, DrainStatus } from "./drain-messages.ts"
@@ -84,7 +84,7 @@ function buildLayer2Status(
   const isAnnouncedLocally = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
   const isDrained = findIneligibleReason(view, nodeName) !== undefined
-  const leader = afterDrain.layer2.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
+  const leader = findLayer2Leader(afterDrain.layer2)
   const to = leader === nodeName ? undefined : leader
   const wasAnnouncedLocally = ips.some(wasOwn) && (isDrained || !isDone)
   const isUnannounced = to === undefined && !isAnnouncedLocally && isExcludedOnlyByDrain(now.layer2, nodeName)

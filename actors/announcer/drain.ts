@@ -7,7 +7,7 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ShutdownPlan } from "./drain-messages.ts"
 import type { ServiceRecords } from "./facts.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
-import type { KnownMembers } from "./members.ts"
+import { type KnownMembers, isLiveMember } from "./members.ts"
 import type { DecisionResult } from "./service.ts"
 
 /**
@@ -117,8 +117,8 @@ export function findDrainedNodes(
 ): Pick<ClusterView, "drained" | "withoutDrainSupport"> {
   const drained = new Set<string>(isDrained ? [nodeName] : [])
   const withoutDrainSupport = new Set<string>()
-  for (const { name, state, nodeMeta } of byName.values()) {
-    if (name === nodeName || (state !== "alive" && state !== "suspect")) continue
+  for (const { name, nodeMeta } of byName.values().filter(isLiveMember)) {
+    if (name === nodeName) continue
     if (nodeMeta?.drained === true) drained.add(name)
     if (nodeMeta === undefined || nodeMeta.version < minDrainMetaVersion) withoutDrainSupport.add(name)
   }

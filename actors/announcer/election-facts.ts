@@ -21,7 +21,7 @@ import {
   distributeAddresses,
 } from "../../decisions/announcement/spread.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import { type KnownMembers, decideLiveness } from "./members.ts"
+import { type KnownMembers, decideLiveness, isLiveMember } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
@@ -44,10 +44,10 @@ export function collectElectionFacts(
 ): ElectionFacts | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, NodeMeta>()
-  for (const { name, state, nodeMeta } of members.byName.values()) {
-    const isAlive = state === "alive" || state === "suspect"
+  for (const member of members.byName.values()) {
+    const { name, nodeMeta } = member
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
-    if (!isAlive || (nodeMeta !== undefined && nodeMeta.version >= minPoliciesMetaVersion)) continue
+    if (!isLiveMember(member) || (nodeMeta !== undefined && nodeMeta.version >= minPoliciesMetaVersion)) continue
     const problem = nodeMeta === undefined ? "is not a Troupe speaker" : "does not support election policies"
     return { kind: "off", reason: `${name} ${problem}` }
   }

@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
+import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
+import type { Member } from "../../cluster/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
@@ -10,11 +12,11 @@ import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.
 import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
 import { findSharingServices, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
 import { compareViews, isAffectedByViewChange } from "../../decisions/announcement/view-change.ts"
-import { type Ip, parseIp } from "../../protocols/ip.ts"
+import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
 import { collectElectionFacts, updateSpreadAssignment } from "./election-facts.ts"
 import { buildDecisionInput, isManagedService, listAdvertisedPrefixes, updateServiceRecord } from "./facts.ts"
-import { collectDownLinks, decideLiveness, toSegmentMemberState } from "./members.ts"
+import { collectDownLinks, decideLiveness, isLiveMember } from "./members.ts"
 import { type DecisionResult, announcedServiceActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
@@ -27,29 +29,24 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // Speakers without drain support are relevant only during a drain.
   const isRelevant = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
+  const isMetallbSpeaker = (member: Member) =>
+    member.name !== config.nodeName && member.nodeMeta === undefined && isLiveMember(member)
+  const isLivenessOn = decideLiveness(config, members) === "on"
   return omitUndefined({
     nodeName: config.nodeName,
     snapshot,
     nodes: facts.nodes,
     speakers: config.gossip === undefined ? "off" : members.membership.speakers,
     speakerNodes: config.gossip && new Set(members.byName.keys()),
-    mixedRing:
-      members.byName
-        .values()
-        .some(
-          (member) =>
-            member.name !== config.nodeName &&
-            member.nodeMeta === undefined &&
-            toSegmentMemberState(member) === "alive",
-        ) || undefined,
+    mixedRing: members.byName.values().some(isMetallbSpeaker) || undefined,
     nodesWithoutPeer: findNodesWithoutPeer(state),
     interfaces: layer2.report && listNamedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
     masters: findNamedPorts(snapshot, layer2.report?.masters),
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
-    hasFailoverRanks: decideLiveness(config, members) === "on" || undefined,
+    hasFailoverRanks: isLivenessOn || undefined,
     election: collectElectionFacts(config, snapshot, members, spreadPolicy),
-    downLinks: decideLiveness(config, members) === "on" ? collectDownLinks(members) : undefined,
+    downLinks: isLivenessOn ? collectDownLinks(members) : undefined,
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
     leaving: drain.isLeaving || undefined,
@@ -243,10 +240,7 @@ export function onServiceChanged(
     pending.undecided.add(key)
   }
   for (const ip of record.ips) pending.sharing.add(ip)
-  updateServiceRecord(facts, key, record, {
-    service,
-    ips: service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? [],
-  })
+  updateServiceRecord(facts, key, record, { service, ips: service ? parseCurrentAddresses(service) : [] })
   decideOneService(state, key, context)
 }
 
@@ -269,13 +263,13 @@ export function onServiceDecided(
   message: DecisionResult,
   context: Context<AnnouncerMessage>,
 ): void {
-  const { key, outcome, input: inputs } = message
+  const { key, outcome, input } = message
   const { announcement } = outcome
   const { records } = facts
   pending.deciding.end(key, "success")
   const record = records.get(key)
   if (record === undefined) return
-  if (record.requested === inputs) record.requested = undefined
+  if (record.requested === input) record.requested = undefined
   for (const decided of [record.decided, outcome]) {
     for (const ip of decided?.ips ?? []) pending.addresses.add(ip)
     if (announcement !== record.decided?.announcement)
@@ -287,7 +281,7 @@ export function onServiceDecided(
   if (config.history !== undefined && announcement !== before) {
     const atMs = context.environment.clock.wallMs()
     const { verdict } = message
-    const changed = { atMs, service: key, before, after: announcement, verdict, inputs }
+    const changed = { atMs, service: key, before, after: announcement, verdict, inputs: input }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
   updateServiceRecord(facts, key, record, { decided: outcome })
@@ -295,7 +289,7 @@ export function onServiceDecided(
   const { loadBalancerClass } = config
   if (
     announcement === undefined &&
-    !isManagedService(inputs.service, loadBalancerClass) &&
+    !isManagedService(input.service, loadBalancerClass) &&
     !isManagedService(record.service, loadBalancerClass)
   ) {
     updateServiceRecord(facts, key, record, { ips: [], decided: undefined })

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { NameIndex } from "../../common/collections.ts"
+import { NameIndex, setOrDelete } from "../../common/collections.ts"
 import type { SharedAddress } from "../../decisions/announcement/candidates.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
@@ -86,8 +86,7 @@ export function storeEndpoints(
 export function withNode(facts: AnnouncerFacts, name: string, node: NodeFacts | undefined): AnnouncerFacts {
   if (isDeepStrictEqual(facts.nodes.get(name), node)) return facts
   const nodes = new Map(facts.nodes)
-  if (node === undefined) nodes.delete(name)
-  else nodes.set(name, node)
+  setOrDelete(nodes, name, node)
   return { ...facts, nodes }
 }
 

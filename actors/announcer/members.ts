@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { Member } from "../../cluster/messages.ts"
 import type { DownLinks, NodeMeta } from "../../cluster/node-meta.ts"
@@ -61,15 +62,14 @@ export function receiveMembers(
 /** Ends the start-up wait and uses the current member list. */
 export function acceptMembers({ speakers, received }: GossipMembership): GossipMembership {
   if (received === undefined) return { speakers, settled: false }
-  return { speakers: listLiveNames(received), received, settled: true }
+  return { speakers: new Set(received.filter(isLiveMember).map(({ name }) => name)), received, settled: true }
 }
 
 /**
- * Returns the names of the alive and suspect members. As in MetalLB, a suspect stays a candidate until it is declared
- * dead, because all speakers must agree on the candidates.
+ * Returns true for an alive or suspect member. As in MetalLB, a suspect stays a candidate until it is declared dead,
+ * because all speakers must agree on the candidates.
  */
-const listLiveNames = (members: readonly Member[]): ReadonlySet<string> =>
-  new Set(members.filter(({ state }) => state === "alive" || state === "suspect").map(({ name }) => name))
+export const isLiveMember = ({ state }: Member): boolean => state === "alive" || state === "suspect"
 
 /** Returns true if gossip lists every expected speaker, alive or dead. */
 function listsAllSpeakers(
@@ -107,15 +107,14 @@ export function withContestedAddresses(
 }
 
 /** Maps a gossip state to alive, left or dead. A suspect counts as alive. */
-export const toSegmentMemberState = (member: Member | undefined): WireMember["state"] =>
-  member?.state === "left" ? "left" : member?.state === "alive" || member?.state === "suspect" ? "alive" : "dead"
+export const toSegmentMemberState = (member: Member): WireMember["state"] =>
+  isLiveMember(member) ? "alive" : member.state === "left" ? "left" : "dead"
 
 /** Returns the links that are down on each live member, by member name, or undefined if there are none. */
 export function collectDownLinks({ byName }: KnownMembers): ReadonlyMap<string, DownLinks> | undefined {
   const found = new Map<string, DownLinks>()
   for (const [name, member] of byName)
-    if (member.nodeMeta?.downLinks !== undefined && toSegmentMemberState(member) === "alive")
-      found.set(name, member.nodeMeta.downLinks)
+    if (member.nodeMeta?.downLinks !== undefined && isLiveMember(member)) found.set(name, member.nodeMeta.downLinks)
   return found.size === 0 ? undefined : found
 }
 
@@ -132,7 +131,7 @@ export function decideLiveness(
   if (!config.livenessConfig.liveness) return { off: "disabled on this speaker" }
   if (byName.size === 0) return { off: "gossip is starting" }
   const sendsHeartbeats = ({ nodeMeta }: Member) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
-  const other = byName.values().find((member) => toSegmentMemberState(member) === "alive" && !sendsHeartbeats(member))
+  const other = byName.values().find((member) => isLiveMember(member) && !sendsHeartbeats(member))
   return other === undefined ? "on" : { off: `${other.name} does not send heartbeats` }
 }
 
@@ -186,8 +185,8 @@ function buildMembersFromPods(
 /** Returns a member's metadata. A restarted or dead member keeps its previous subnets and claims. */
 function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta | undefined {
   const { nodeMeta } = member
-  if (nodeMeta === undefined) return toSegmentMemberState(member) === "alive" ? undefined : before
+  if (nodeMeta === undefined) return isLiveMember(member) ? undefined : before
   const subnets = nodeMeta.subnets ?? before?.subnets
   const claims = nodeMeta.claims ?? before?.claims
-  return { ...nodeMeta, ...(subnets !== undefined && { subnets }), ...(claims !== undefined && { claims }) }
+  return omitUndefined({ ...nodeMeta, subnets, claims })
 }

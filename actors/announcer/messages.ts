@@ -29,8 +29,7 @@ export type AnnouncerCommand =
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   /** The `peers` or `reports` actor has started or restarted, and needs its full state. */
-  | { readonly kind: "peers-started" }
-  | { readonly kind: "reports-started" }
+  | { readonly kind: "peers-started" | "reports-started" }
   /** The last valid configuration before the announcer crashed. It stays active if the current one is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ConfigurationSnapshot }
   /**
@@ -114,6 +113,7 @@ export interface WitnessStatus extends Omit<WitnessReport, "kind"> {
   readonly yielded: readonly string[]
 }
 
+/** The state of fast fail-over, with the layer 2 thread's last report. */
 export interface LivenessStatus {
   readonly state: "on" | "off"
   /** The reason why fast fail-over is off. */

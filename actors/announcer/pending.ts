@@ -24,7 +24,7 @@ export interface PendingDecisions {
   readonly undecided: Set<ServiceKey>
   /** True if an input of the published state has changed since the last `flushPublications`. */
   isDirty: boolean
-  /** True while a `flushPublications` message is in the mailbox. */
+  /** True while a `flush` message is in the mailbox. */
   isFlushScheduled: boolean
   /** The deadline for the next update to the `reports` actor. Undefined if none is due. */
   reportDeadlineMs: number | undefined

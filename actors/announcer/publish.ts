@@ -38,7 +38,7 @@ export function flushPublications(state: AnnouncerState, context: Context<Announ
 }
 
 /** Schedules an update to the `reports` actor. A burst of changes delays it, up to a deadline. */
-export function scheduleReports(pending: PendingDecisions, { timers, environment }: Context<AnnouncerMessage>): void {
+function scheduleReports(pending: PendingDecisions, { timers, environment }: Context<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
   // Do not postpone the timer past the deadline.

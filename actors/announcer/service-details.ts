@@ -1,8 +1,8 @@
+import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { Member } from "../../cluster/messages.ts"
 import type { Endpoint, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import type { AnnouncementOutcome } from "./service.ts"
 
 /** This speaker's facts about one Service, for `troupe diagnose`. */
 export interface ServiceDetails {
@@ -30,21 +30,12 @@ export function collectServiceDetails(
   key: ServiceKey,
 ): ServiceDetails {
   const { service, decided } = records.get(key) ?? {}
-  const known = service && toProbedService(service, endpoints.get(key)?.endpoints ?? [], decided)
-  return omitUndefined({ kind: "get-service-details", known, members, nodes })
-}
-
-/** Builds the details of a Service that a probe needs. `decided` is undefined before the first decision. */
-function toProbedService(
-  { ingress, ports }: ServiceFacts,
-  endpoints: readonly Endpoint[],
-  decided: AnnouncementOutcome | undefined,
-): ProbedService {
-  const { leader, ips = [] } = decided ?? {}
-  return omitUndefined({
-    addresses: ips.length > 0 ? ips : ingress.map(({ ip }) => ip).filter((ip) => ip !== ""),
-    ports,
-    endpoints,
-    leader,
+  if (service === undefined) return { kind: "get-service-details", members, nodes }
+  const known: ProbedService = omitUndefined({
+    addresses: decided !== undefined && decided.ips.length > 0 ? decided.ips : getIngressIps(service),
+    ports: service.ports,
+    endpoints: endpoints.get(key)?.endpoints ?? [],
+    leader: decided?.leader,
   })
+  return { kind: "get-service-details", known, members, nodes }
 }

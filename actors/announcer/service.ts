@@ -1,10 +1,11 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { findVerdictWarnings } from "./warnings.ts"
-import { findSuccessor } from "../../decisions/announcement/layer2.ts"
+import { findSuccessor, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
 import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import { type ElectionInput, type ElectionShortlist, buildShortlist } from "../../decisions/announcement/shortlist.ts"
@@ -121,7 +122,7 @@ function buildOutcome(
       considered &&
       advertisements &&
       computeFailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
-    leader: layer2?.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node,
+    leader: layer2 && findLayer2Leader(layer2),
     canHandOver: layer2 !== undefined && findSuccessor(layer2, view.nodeName) !== undefined,
     isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",
     isProvisional: view.speakers === "unknown",
@@ -176,26 +177,13 @@ function reportStep(
     case "announced": {
       const { protocol, announcement } = step
       const { ips, pool, bgp } = announcement
+      const fields = { service: key, ips, pool, protocol }
       if (protocol === "bgp") {
         const numAds = bgp?.routes.length
-        log.info("making advertisements using BGP", {
-          event: "updatedAdvertisements",
-          service: key,
-          ips,
-          pool,
-          protocol,
-          numAds,
-        })
+        log.info("making advertisements using BGP", { event: "updatedAdvertisements", ...fields, numAds })
       }
-      const policyFields = protocol === "layer2" && policies.length > 0 ? { reasons: policies } : {}
-      log.info("service has IP, announcing", {
-        event: "serviceAnnounced",
-        service: key,
-        ips,
-        pool,
-        protocol,
-        ...policyFields,
-      })
+      const reasons = protocol === "layer2" && policies.length > 0 ? policies : undefined
+      log.info("service has IP, announcing", omitUndefined({ event: "serviceAnnounced", ...fields, reasons }))
       record("Normal", "nodeAssigned", `announcing from node "${nodeName}" with protocol "${protocol}"`)
       return
     }

@@ -1,7 +1,7 @@
 import type { EndpointFacts } from "../../config/facts.ts"
 import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
-/*
+/**
  * The time for which elections ignore the first endpoint on a node, if other nodes can serve the Service. kube-proxy
  * learns of an endpoint at the same time as the speakers, and needs up to a second to install its rules, or more on a
  * busy node. With `externalTrafficPolicy: Local`, the node drops requests until then. All speakers apply the same

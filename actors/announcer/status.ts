@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { PeersStatus } from "../peers/messages.ts"
 import { type BgpDecision, describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
-import type { Layer2Decision } from "../../decisions/announcement/layer2.ts"
+import { type Layer2Decision, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import { type IneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { decideService, describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import {
@@ -94,10 +94,8 @@ const findOwnIneligibleReason = ({ view, config }: AnnouncerState): IneligibleRe
 function buildLivenessStatus({ config, members, layer2 }: AnnouncerState): LivenessStatus | undefined {
   const liveness = decideLiveness(config, members)
   if (liveness === undefined) return undefined
-  const report = layer2.report?.liveness
-  return liveness === "on"
-    ? omitUndefined({ state: "on", report })
-    : omitUndefined({ state: "off", reason: liveness.off, report })
+  const reason = liveness === "on" ? undefined : liveness.off
+  return omitUndefined({ state: liveness === "on" ? "on" : "off", reason, report: layer2.report?.liveness })
 }
 
 function buildPoliciesStatus({ view, sticky }: AnnouncerState): ElectionPoliciesStatus | undefined {
@@ -142,7 +140,6 @@ function buildServiceStatus(
     return { ...common, ips: [], bgp: neither, layer2: neither }
   }
   const { pool, ips, bgp, layer2 } = decision
-  const election = layer2.reasons.find((reason) => reason.rule === "election")
   return {
     ...common,
     ips,
@@ -157,7 +154,7 @@ function buildServiceStatus(
       withheld: getWithdrawalReason(layer2.decision),
       reasons: layer2.reasons.map(describeLayer2Reason),
       interfaces: layer2.decision.kind === "announce" ? layer2.decision.interfaces : undefined,
-      leader: election?.candidates[0]?.node,
+      leader: findLayer2Leader(layer2),
     }),
   }
 }
@@ -174,19 +171,13 @@ export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): 
       for (const ip of listAnnouncedAddresses(announcement, protocol) ?? []) announced.push({ service, protocol, ip })
     }
   }
-  const {
-    requestsReceived = {},
-    responsesSent = {},
-    gratuitousSent = {},
-    dropped,
-    liveness: report,
-  } = layer2.report ?? {}
+  const { requestsReceived = {}, responsesSent = {}, gratuitousSent = {}, dropped, liveness } = layer2.report ?? {}
   return omitUndefined({
     node: config.nodeName,
     announced,
     ineligibleReason: findOwnIneligibleReason(state),
     handOvers: { ...drain.handOvers },
-    layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness: report }),
+    layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness }),
     policies: buildPoliciesStatus(state),
     witness: buildWitnessStatus(state),
     ...bgp,

@@ -29,6 +29,7 @@ export interface StickyAddress {
   readonly isTakenOver: boolean
 }
 
+/** This node's `sticky` claims, and the times that decide when it makes new ones. */
 export interface StickyClaimState {
   /** This node's claims, most important first, because the gossip metadata drops claims that do not fit. */
   readonly claims: readonly NodeMetaClaim[]
@@ -115,12 +116,8 @@ export function computeStickyClaims(
   }
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
-  return advanceStickyClaims(
-    { claims, sinceMs },
-    findHeldAddresses(facts, nowMs),
-    (address) => epochs.get(address),
-    nowMs,
-  )
+  const held = findHeldAddresses(facts, nowMs)
+  return advanceStickyClaims({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /** Returns this node's claims. After a restart of the announcer, they are read back from gossip. */

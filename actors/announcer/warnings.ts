@@ -30,8 +30,8 @@ export function findVerdictWarnings({ decision, reasons }: ServiceVerdict): read
   for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
-      // A drain is intended, so it causes no warning. The withdrawal is logged anyway.
     } else if (reason.rule === "node-ineligible" && !isReasonIgnoredByMetallb(reason.reason)) {
+      // Only reasons that MetalLB knows cause a warning. A drain is intended, and its withdrawal is logged anyway.
       const message = `speaker's node may not announce: ${describeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",

@@ -33,22 +33,16 @@ export interface AnnouncerConfig {
   readonly witness?: WitnessConnection
   /** The settings of fast fail-over and conflict detection. Absent if both are off. */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
-  /** How long elections wait for a complete member list after gossip starts. */
-  readonly settleMs: number
 }
 
 /** All messages of the announcer, including those from its children and timers. */
 export type AnnouncerMessage = AnnouncerCommand | DecisionResult | ResyncRequest | InternalMessage
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
-  | { readonly kind: "evaluate-due" }
   /** The delay of a Service's new endpoints is over. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
-  | { readonly kind: "flush" }
-  | { readonly kind: "check-versions" }
+  /** The wait for a complete member list is over. */
   | { readonly kind: "settle" }
   /** Logs why this node has not joined gossip, unless the reason equals `lastLogged`. */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }
-  | { readonly kind: "claims-due" }
-  | { readonly kind: "witness-due" }
-  | { readonly kind: "reports-due" }
+  | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "witness-due" | "reports-due" }

@@ -12,6 +12,7 @@ export type SplitBrainAction = "report" | "settle" | "fence"
 /** The valid reactions to a split brain. */
 export const splitBrainActions: readonly SplitBrainAction[] = ["report", "settle", "fence"]
 
+/** The witness actor, and the reaction to a split brain that it reports. */
 export interface WitnessConnection {
   readonly ref: ActorRef<WitnessCommand>
   readonly onSplit: SplitBrainAction

@@ -127,11 +127,8 @@ function startCapture(
         frame(bytes) {
           if (capture.frames.length >= maxFrames || capture.bytes + bytes.length > maxBytes) capture.dropped++
           else {
-            capture.frames.push({
-              atMs: wallMs + clock.monotonicMs(),
-              interface: name,
-              bytes: Buffer.from(bytes).toString("base64"),
-            })
+            const atMs = wallMs + clock.monotonicMs()
+            capture.frames.push({ atMs, interface: name, bytes: Buffer.from(bytes).toString("base64") })
             capture.bytes += bytes.length
           }
         },

@@ -21,6 +21,7 @@ export interface CapturedFrames {
   readonly problem?: string
 }
 
+/** An Ethernet frame, with the time and the interface of its capture. */
 export interface CapturedFrame {
   /** The time at which the frame was captured, in Unix milliseconds with fractions. */
   readonly atMs: number

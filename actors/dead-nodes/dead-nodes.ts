@@ -1,3 +1,4 @@
+import { setOrDelete } from "../../common/collections.ts"
 import type { ClusterApi, ReceivedSilentNodeReport } from "../../config/cluster-api.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import { isCordoned, isNotReady } from "../../config/node-taints.ts"
@@ -14,6 +15,7 @@ import {
   describeDeadNodeReason,
 } from "../../decisions/dead-node.ts"
 
+/** The settings of the actor that declares nodes dead. */
 export interface DeadNodesConfig {
   readonly api: ClusterApi
   /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */
@@ -62,7 +64,7 @@ interface DeadNodesState {
    * The state of each suspected node's kubelet Lease: when it was last read, the first renewTime seen, and whether that
    * has changed.
    */
-  readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly renewed: boolean }>
+  readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
   /** When a speaker last reported a recovery. A partition may have healed then, so older probe results are discarded. */
   lastRecoveryMs: number
   /** The time and result of this controller's last probe of each suspected node. */
@@ -76,11 +78,11 @@ interface DeadNodesState {
  * The longest silence that a speaker's first report about a node may state. With a longer one, the report is late and
  * needs a confirmation.
  */
-const promptMs = 1_000
+const maxPromptSilenceMs = 1_000
 /** The minimum time between a late report and the report that confirms it. It is longer than a round of probes. */
 const confirmAfterMs = 400
 /** The time after which a speaker's report expires. Speakers repeat theirs about every second, or more often. */
-const freshMs = 3_000
+const reportTtlMs = 3_000
 const evaluateEveryMs = 500
 const readLeaseEveryMs = 2_000
 const probeEveryMs = 1_000
@@ -163,8 +165,7 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
 function onNodeChanged(state: DeadNodesState, name: string, node: NodeFacts | undefined): void {
   const { nodes, reports, fenced, config } = state
   const before = nodes.get(name)
-  if (node === undefined) nodes.delete(name)
-  else nodes.set(name, node)
+  setOrDelete(nodes, name, node)
   // The node was NotReady and has recovered.
   const isBack = before !== undefined && isNotReady(before) && node !== undefined && !isNotReady(node)
   if (!isBack) return
@@ -182,10 +183,10 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNod
     if (before?.report.renewed === report.renewed) continue
     const late = new Map<string, number>()
     for (const [node, forMs] of report.silentForMs) {
-      const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > promptMs
+      const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
       // After a gap, this report may have been delayed as well.
-      const hasGap = before !== undefined && nowMs - before.atMs >= freshMs
+      const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)
     }
@@ -203,7 +204,7 @@ function onLeaseRead({ leases }: DeadNodesState, node: string, renewed: string |
   const known = leases.get(node)
   if (known === undefined || renewed === undefined) return
   const { readMs, first = renewed } = known
-  leases.set(node, { readMs, first, renewed: first !== renewed })
+  leases.set(node, { readMs, first, isRenewed: first !== renewed })
 }
 
 function evaluate(state: DeadNodesState, nowMs: number, context: Context<Message>): void {
@@ -274,7 +275,7 @@ function storeProbeResult({ probes }: DeadNodesState, node: string, answers: "ye
 }
 
 const listFreshReports = ({ reports }: DeadNodesState, nowMs: number): readonly (readonly [string, StoredReport])[] =>
-  [...reports].filter(([, { atMs }]) => nowMs - atMs < freshMs)
+  [...reports].filter(([, { atMs }]) => nowMs - atMs < reportTtlMs)
 
 function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNodeVerdict {
   const { nodes, dead, leases, connectedSinceMs = nowMs, config } = state
@@ -286,7 +287,7 @@ function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNod
     nodes: new Map([...nodes].map(([name, facts]) => [name, toCandidate(facts)])),
     dead: new Set(dead.keys()),
     answersController: getRecentProbeResult(state, node, nowMs) ?? "not-known-yet",
-    isLeaseRenewed: leases.get(node)?.renewed === true,
+    isLeaseRenewed: leases.get(node)?.isRenewed === true,
     connectedForMs: nowMs - connectedSinceMs,
     limits: config.limits,
   })
@@ -301,7 +302,7 @@ const toCandidate = (node: NodeFacts): DeadNodeCandidate => ({
 function readLease({ leases, config }: DeadNodesState, node: string, nowMs: number, context: Context<Message>): void {
   const known = leases.get(node)
   if (known !== undefined && nowMs - known.readMs < readLeaseEveryMs) return
-  leases.set(node, { renewed: false, ...known, readMs: nowMs })
+  leases.set(node, { isRenewed: false, ...known, readMs: nowMs })
   void config.api.kubeletRenewed(node).then((renewed) => context.send(context.self, { kind: "lease", node, renewed }))
 }
 
@@ -351,11 +352,8 @@ function markAlive(state: DeadNodesState, node: string, verdict: DeadNodeVerdict
 
 function buildStatus(state: DeadNodesState, requested: string | undefined, nowMs: number): DeadNodesStatus {
   const { config, nodes, dead, suspected, deaths, returns } = state
-  const names = new Set([
-    ...dead.keys(),
-    ...suspected.keys(),
-    ...(requested !== undefined && nodes.has(requested) ? [requested] : []),
-  ])
+  const names = new Set([...dead.keys(), ...suspected.keys()])
+  if (requested !== undefined && nodes.has(requested)) names.add(requested)
   const statuses = [...names].map((node) => {
     const { decision, reasons } = decideNode(state, node, nowMs)
     return { node, dead: decision === "dead", reasons: reasons.map(describeDeadNodeReason) }

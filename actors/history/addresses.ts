@@ -1,5 +1,6 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { HistoryEntry } from "./entry.ts"
-import type { AllocationDecidedMessage, HistoryCommand } from "./messages.ts"
+import type { AllocationDecidedMessage } from "./messages.ts"
 import { describeRetentionAndConflicts } from "../../decisions/allocation/reasons.ts"
 
 /** Returns the entry for an allocation decision, or undefined if the Service neither had nor needs an address. */
@@ -12,30 +13,12 @@ export function buildAddressEntry({
   overwrittenBy,
 }: Omit<AllocationDecidedMessage, "kind" | "inputs">): HistoryEntry | undefined {
   const { state, ingress, condition } = decision
-  const common = {
-    atMs,
-    service,
-    ...(condition !== undefined && {
-      reasons: [condition.message, ...describeRetentionAndConflicts(reasons)].join("; "),
-    }),
-    ...(overwrittenBy !== undefined && { overwrittenBy }),
-  }
+  const text = condition && [condition.message, ...describeRetentionAndConflicts(reasons)].join("; ")
+  const common = { atMs, service, reasons: text, overwrittenBy }
   if (ingress.length > 0) {
     const type = ingress.join() === before.join() ? "address-kept" : "address-assigned"
-    return { ...common, type, ips: ingress }
+    return omitUndefined({ ...common, type, ips: ingress })
   }
-  if (before.length > 0) return { ...common, type: "address-released", ips: before }
-  return state === "waiting" ? { ...common, type: "address-refused" } : undefined
+  if (before.length > 0) return omitUndefined({ ...common, type: "address-released", ips: before })
+  return state === "waiting" ? omitUndefined({ ...common, type: "address-refused" }) : undefined
 }
-
-export const buildServiceDeletedEntry = ({
-  atMs,
-  service,
-  ips,
-}: Extract<HistoryCommand, { readonly kind: "service-deleted" }>): HistoryEntry => ({
-  atMs,
-  type: "address-released",
-  service,
-  ips,
-  reasons: "the Service was deleted or changed its load-balancer class",
-})

@@ -2,11 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { findSuccessor } from "../../decisions/announcement/layer2.ts"
-import {
-  describeServiceReason,
-  type ServiceDecision,
-  type ServiceVerdict,
-} from "../../decisions/announcement/service.ts"
+import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AnnouncementChanged } from "./messages.ts"
@@ -39,12 +35,11 @@ export function buildAnnouncementEntry(
   if (before?.join() === after?.join()) return undefined
   const common = { atMs, service, protocol, reasons: describeAnnouncementReasons(verdict, protocol) }
   if (after !== undefined) return { ...common, type: "announcement-started", ips: after }
-  const to = protocol === "layer2" ? findLeader(verdict.decision, inputs.view.nodeName) : undefined
+  const { decision } = verdict
+  const isLayer2 = protocol === "layer2" && decision.kind === "considered"
+  const to = isLayer2 ? findSuccessor(decision.layer2, inputs.view.nodeName) : undefined
   return omitUndefined({ ...common, type: "announcement-ended", ips: before ?? [], to })
 }
-
-const findLeader = (decision: ServiceDecision, nodeName: string): string | undefined =>
-  decision.kind === "considered" ? findSuccessor(decision.layer2, nodeName) : undefined
 
 /** Describes a verdict's reasons for one protocol in one line. */
 export function describeAnnouncementReasons(

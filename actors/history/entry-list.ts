@@ -62,7 +62,8 @@ export class HistoryBuffer {
     return line
   }
 
-  read({ subjects: subject, facts = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
+  /** Returns the lines that match a query, oldest first, with the cursor for the next query. */
+  read({ subjects, facts = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
     // Positions restart with the process. A cursor from before a restart is applied by its timestamp.
@@ -70,7 +71,7 @@ export class HistoryBuffer {
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
-      at > laterThanMs && (isFactLine(line) ? facts : subject.length === 0 || lineMentionsAny(line, subject))
+      at > laterThanMs && (isFactLine(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -143,8 +144,8 @@ function parseLine(line: string): HistoryEntry | RecordedDecisionInput | undefin
 }
 
 /** Returns true if the entry in a JSON line mentions one of the names. The substring test avoids parsing most lines. */
-const lineMentionsAny = (line: string, subject: readonly string[]): boolean =>
-  subject.some((name) => line.includes(name)) && mentionsAny(JSON.parse(line) as HistoryEntry, subject)
+const lineMentionsAny = (line: string, names: readonly string[]): boolean =>
+  names.some((name) => line.includes(name)) && mentionsAny(JSON.parse(line) as HistoryEntry, names)
 
 /**
  * Returns the key of the state that an entry describes. A later entry with the same key replaces it. Undefined for

@@ -122,7 +122,7 @@ export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
 const nameFields = new Set(["service", "peer", "address", "from", "to", "node", "mac"])
 
 /** Returns the addresses, Services, nodes and peers that an entry mentions. */
-export const listMentionedNames = (entry: HistoryEntry): readonly string[] => [
+const listMentionedNames = (entry: HistoryEntry): readonly string[] => [
   ...("ips" in entry ? entry.ips : []),
   ...Object.entries(entry).flatMap(([field, value]) => (nameFields.has(field) ? String(value) : [])),
 ]

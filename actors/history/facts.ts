@@ -23,17 +23,13 @@ export interface RecordedDecisionInput {
   readonly type: "fact"
   /**
    * The object that the fact describes: `speaker`, `node alpha`, `pool default`, `service default/web`, or
-   * `everything`.
+   * `everything`. The deletion of `everything` invalidates all earlier facts. It is recorded when the history actor
+   * starts or rotates its file.
    */
   readonly subject: string
   /** The recorded state of the subject. Absent if the subject was deleted. */
   readonly value?: unknown
 }
-
-/**
- * Creates a marker that invalidates all earlier facts. It is written when the history actor starts or rotates its file.
- */
-const createResetMarker = (atMs: number): RecordedDecisionInput => createDeletionFact(atMs, "everything")
 
 /**
  * Creates a marker for the point from which facts are complete. Earlier decisions cannot be replayed, because their
@@ -92,7 +88,7 @@ export function* recordAnnouncementFacts(
   { service, endpoints, view, shared }: ElectionInput,
   before: ClusterView | undefined,
 ): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield createResetMarker(atMs)
+  if (before === undefined) yield createDeletionFact(atMs, "everything")
   if (view !== before) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
     const speaker = omitUndefined<RecordedSpeakerState>({ ...others, election: election && withoutAddresses(election) })
@@ -120,16 +116,14 @@ export function* recordAllocationFacts(
   { service, pools, hints, exchanges }: AllocationInputs,
   before: ReadonlyMap<string, Pool> | undefined,
 ): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield createResetMarker(atMs)
+  if (before === undefined) yield createDeletionFact(atMs, "everything")
   if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
-  yield createFact(
-    atMs,
-    `service ${key}`,
-    omitUndefined<RecordedServiceState>({ service: trimService(service), hints, exchanges: recorded }),
-  )
+  const state = omitUndefined<RecordedServiceState>({ service: trimService(service), hints, exchanges: recorded })
+  yield createFact(atMs, `service ${key}`, state)
 }
 
+/** Creates the fact that `subject` no longer exists. */
 export const createDeletionFact = (atMs: number, subject: string): RecordedDecisionInput => ({
   atMs,
   type: "fact",

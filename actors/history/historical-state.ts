@@ -8,6 +8,7 @@ export interface HistoricalState {
   readonly sessions: readonly { readonly node: string; readonly peer: string; readonly isUp: boolean }[]
 }
 
+/** The Services that have an address, and the nodes that announce it. */
 export interface AnnouncedAddress {
   readonly services: readonly ServiceKey[]
   /** The node that answers ARP or NDP for the address, if any. */

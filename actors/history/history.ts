@@ -6,7 +6,7 @@ import { createActorRef } from "../../supervision/system.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { SessionReport } from "../session/messages.ts"
-import { buildAddressEntry, buildServiceDeletedEntry } from "./addresses.ts"
+import { buildAddressEntry } from "./addresses.ts"
 import { buildAnnouncementEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
 import { HistoryBuffer, historyEntryBudgetChars } from "./entry-list.ts"
@@ -20,6 +20,7 @@ import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages
 import { buildBfdEntries, buildSessionEntries } from "./sessions.ts"
 import { buildLayer2Entry } from "./layer2.ts"
 
+/** The size of the history, and where it is stored. */
 export interface HistoryConfig {
   readonly maxEntries: number
   /** The files in which the history is stored. If absent, it is kept in memory only. */
@@ -58,15 +59,7 @@ export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, Histor
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 100, maxMs: 10_000, jitter: 0.2 },
   },
-  start(config, context) {
-    const entries: ActorRef<HistoryCommand> = context.spawn({
-      id: "entries",
-      actor: entriesActor,
-      config,
-      mailbox: historyMailbox,
-    })
-    return entries
-  },
+  start: (config, context) => context.spawn({ id: "entries", actor: entriesActor, config, mailbox: historyMailbox }),
   receive(entries, message, context) {
     context.send(entries, message)
     return entries
@@ -115,14 +108,17 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         const facts = recordAllocationFacts(atMs, service, inputs, state.pools)
         return write({ ...state, pools: inputs.pools }, [...facts, buildAddressEntry(message)], context)
       }
-      case "service-deleted":
-        return write(
-          state,
-          [createDeletionFact(message.atMs, `service ${message.service}`), buildServiceDeletedEntry(message)],
-          context,
-        )
-      case "configuration-checked":
-        return write(state, [buildConfigurationEntry(message)], context)
+      case "service-deleted": {
+        const { atMs, service, ips } = message
+        const reasons = "the Service was deleted or changed its load-balancer class"
+        const entry = { atMs, type: "address-released", service, ips, reasons } as const
+        return write(state, [createDeletionFact(atMs, `service ${service}`), entry], context)
+      }
+      case "configuration-checked": {
+        const { atMs, condition } = message
+        const type = condition.status === "True" ? "configuration-adopted" : "configuration-refused"
+        return write(state, [{ atMs, type, reasons: condition.message }], context)
+      }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
         const facts = recordAnnouncementFacts(atMs, service, inputs, state.view)
@@ -155,14 +151,6 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         return message satisfies never
     }
   },
-}
-
-function buildConfigurationEntry({
-  atMs,
-  condition,
-}: HistoryCommand & { readonly kind: "configuration-checked" }): HistoryEntry {
-  const { status, message: reasons } = condition
-  return { atMs, type: status === "True" ? "configuration-adopted" : "configuration-refused", reasons }
 }
 
 function write(

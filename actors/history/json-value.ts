@@ -10,6 +10,7 @@ export function toTaggedJson(value: unknown): unknown {
   return omitUndefined(Object.fromEntries(Object.entries(value).map(([name, item]) => [name, toTaggedJson(item)])))
 }
 
+/** Restores the Maps and Sets in a value that `toTaggedJson` converted. */
 export function fromTaggedJson(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(fromTaggedJson)
   if (typeof value !== "object" || value === null) return value

@@ -30,7 +30,7 @@ export function mergeHistories(all: readonly FetchedHistory[]): readonly Sourced
 /**
  * Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time.
  */
-export function estimateClockOffsetMs(
+function estimateClockOffsetMs(
   nowMs: number,
   { requestedAtMs, receivedAtMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
 ): number {

@@ -81,6 +81,7 @@ export interface AnnouncementChanged {
   readonly inputs: ElectionInput
 }
 
+/** Requests a `HistoryPage`. */
 export interface ReadHistoryRequest {
   readonly kind: "read"
   readonly query: HistoryQuery
@@ -127,6 +128,7 @@ export interface History extends Omit<HistoryPage, "lines"> {
   readonly entries: readonly HistoryEntry[]
 }
 
+/** The values of the history's metrics. */
 export interface HistoryMetrics {
   readonly entries: number
   readonly characters: number

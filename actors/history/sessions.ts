@@ -9,33 +9,22 @@ export function buildSessionEntries(
   atMs: number,
 ): readonly HistoryEntry[] {
   const known = new Map(before.map((session) => [session.name, session]))
-  const changes = now.flatMap((session): HistoryEntry[] => {
-    const earlier = known.get(session.name)
-    known.delete(session.name)
-    const [wasUp, isUp] = [earlier?.state === "established", session.state === "established"]
-    const { sinceMs, lastError = "the session is reconnecting" } = session
+  const entries: HistoryEntry[] = []
+  for (const { name: peer, address, state, sinceMs, prefixesSent, lastError = "the session is reconnecting" } of now) {
+    const earlier = known.get(peer)
+    known.delete(peer)
+    const [wasUp, isUp] = [earlier?.state === "established", state === "established"]
     // The session may have flapped between the two reports.
     const wasLost = wasUp && (!isUp || earlier?.sinceMs !== sinceMs)
-    return [
-      ...(wasLost
-        ? [{ ...getPeerFields(session), atMs: sinceMs, type: "session-down" as const, reasons: lastError }]
-        : []),
-      ...(isUp && (!wasUp || wasLost)
-        ? [{ ...getPeerFields(session), atMs: sinceMs, type: "session-up" as const }]
-        : []),
-      ...(isUp && session.prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0))
-        ? [{ ...getPeerFields(session), atMs, type: "routes-sent" as const, routes: session.prefixesSent }]
-        : []),
-    ]
-  })
-  const closed = [...known.values()].filter(({ state }) => state === "established")
-  return [
-    ...changes,
-    ...closed.map((session): HistoryEntry => {
-      const reasons = "the BGPPeer no longer applies to this node"
-      return { ...getPeerFields(session), atMs, type: "session-down", reasons }
-    }),
-  ]
+    if (wasLost) entries.push({ peer, address, atMs: sinceMs, type: "session-down", reasons: lastError })
+    if (isUp && (!wasUp || wasLost)) entries.push({ peer, address, atMs: sinceMs, type: "session-up" })
+    if (isUp && prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0)))
+      entries.push({ peer, address, atMs, type: "routes-sent", routes: prefixesSent })
+  }
+  const reasons = "the BGPPeer no longer applies to this node"
+  for (const { name: peer, address, state } of known.values())
+    if (state === "established") entries.push({ peer, address, atMs, type: "session-down", reasons })
+  return entries
 }
 
 /** Returns entries for the BFD sessions that went up or down between two reports. */
@@ -50,5 +39,3 @@ export function buildBfdEntries(
     return [isUp ? { atMs, type: "path-up", address } : { atMs, type: "path-down", address, reasons: diagnostic }]
   })
 }
-
-const getPeerFields = ({ name, address }: SessionReport) => ({ peer: name, address })

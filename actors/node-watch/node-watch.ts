@@ -1,3 +1,4 @@
+import { setOrDelete } from "../../common/collections.ts"
 import type { GossipCommand, VerifyResult } from "../../cluster/messages.ts"
 import {
   type ProbeRoundResult,
@@ -94,18 +95,9 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
   receive(state, message, context) {
     switch (message.kind) {
       case "node":
-        if (message.node === undefined) state.nodes.delete(message.name)
-        else state.nodes.set(message.name, message.node)
-        state.watch = withWatchedNodes(
-          state.watch,
-          state.config.nodeName,
-          listNodesToProbe(state.nodes),
-          new Set(state.nodes.keys()),
-        )
-        scheduleEarlier(state, planProbeRound(state.watch, nowMs(context)), context)
-        return state
+        return onNodeChanged(state, message.name, message.node, context)
       case "synced":
-        schedule(state, planProbeRound(state.watch, nowMs(context)), context)
+        schedule(state, planProbeRound(state.watch, getNowMs(context)), context)
         return state
       case "layer2-started":
         context.send(state.config.layer2, { kind: "subscribe-nodes", to: context.self })
@@ -140,21 +132,27 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
   },
 }
 
-/** Returns the nodes to probe. Kubernetes has already removed NotReady nodes from all Services. */
-const listNodesToProbe = (nodes: ReadonlyMap<string, NodeFacts>): readonly string[] =>
-  [...nodes.values()].filter((node) => !isNotReady(node) && node.internalIPs.length > 0).map(({ name }) => name)
+function onNodeChanged(state: NodeWatchState, name: string, node: NodeFacts | undefined, context: Context<Message>) {
+  const { nodes, config } = state
+  setOrDelete(nodes, name, node)
+  // NotReady nodes are not probed, because Kubernetes has already removed them from all Services.
+  const probed = [...nodes].flatMap(([key, facts]) => (isNotReady(facts) || facts.internalIPs.length === 0 ? [] : key))
+  state.watch = withWatchedNodes(state.watch, config.nodeName, probed, new Set(nodes.keys()))
+  scheduleEarlier(state, planProbeRound(state.watch, getNowMs(context)), context)
+  return state
+}
 
-const nowMs = (context: Context<Message>): number => context.environment.clock.monotonicMs()
+const getNowMs = (context: Context<Message>): number => context.environment.clock.monotonicMs()
 
 function onLinkLiveness(state: NodeWatchState, nodes: MonitoredNodes, context: Context<Message>): NodeWatchState {
-  const { watch, next } = applyHeartbeats(state.watch, nodes, nowMs(context))
+  const { watch, next } = applyHeartbeats(state.watch, nodes, getNowMs(context))
   state.watch = watch
   scheduleEarlier(state, next, context)
   return state
 }
 
 function schedule(state: NodeWatchState, probeRound: ProbeRound, context: Context<Message>): void {
-  state.planned = { probeRound, atMs: nowMs(context) + probeRound.inMs }
+  state.planned = { probeRound, atMs: getNowMs(context) + probeRound.inMs }
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
 
@@ -163,7 +161,7 @@ function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: Conte
   const { probeRound, planned } = state
   const isEarlier =
     probeRound === undefined
-      ? planned !== undefined && nowMs(context) + next.inMs < planned.atMs
+      ? planned !== undefined && getNowMs(context) + next.inMs < planned.atMs
       : next.isThorough && !probeRound.isThorough
   if (!isEarlier) return
   state.probeRound = undefined
@@ -177,7 +175,7 @@ function startRound(state: NodeWatchState, context: Context<Message>): void {
   state.planned = undefined
   state.round++
   state.answered = new Set()
-  state.requestedAtMs = nowMs(context)
+  state.requestedAtMs = getNowMs(context)
   sendProbes(state, context)
   const { round } = state
   if (state.probeRound.isThorough) {
@@ -220,7 +218,7 @@ function endRound(state: NodeWatchState, context: Context<Message>): void {
   context.timers.cancel("retry-probes")
   // Later replies are ignored.
   state.probeRound = undefined
-  const answers: ProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: nowMs(context) }
+  const answers: ProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
   const { watch, next, silence } = applyProbeResults(state.watch, answers)
   state.watch = watch
   const wallMs = context.environment.clock.wallMs()

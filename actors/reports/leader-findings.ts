@@ -35,8 +35,7 @@ export const isReportedUnreachable = (service: ReportedService | undefined): boo
  */
 export function findLeaderProblems(
   before: RequestCounterBaselines,
-  /** The Services that this node announces and that other nodes get no reply for. */
-  concerned: ReadonlyMap<ServiceKey, ReportedService>,
+  unreachable: ReadonlyMap<ServiceKey, ReportedService>,
   { counters }: Pick<Layer2NetworkState, "counters">,
   self: string,
   nowMs: number,
@@ -45,21 +44,17 @@ export function findLeaderProblems(
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
   const baselines = new Map<ServiceKey, CounterSample>()
   const findings: ServiceFinding[] = []
-  for (const [service, { uid, ips, conditions }] of concerned) {
+  for (const [service, { uid, ips, conditions }] of unreachable) {
     const now = { atMs: nowMs, requests: sum(counters.requests, ips), replies: sum(counters.replies, ips) }
     const known = before.get(service)
     // A lower count means that the layer 2 thread has restarted.
     const baseline = known !== undefined && known.requests <= now.requests ? known : now
     baselines.set(service, baseline)
-    if (nowMs - baseline.atMs < minObservationMs + perServiceMs * concerned.size) continue
+    if (nowMs - baseline.atMs < minObservationMs + perServiceMs * unreachable.size) continue
     const message = conditions?.[reachableCondition.type]?.message ?? ""
     const address = ips.find((ip) => message.includes(` ${ip}:`)) ?? ips[0] ?? ""
-    const [reason, description] = classifyLoss(
-      address,
-      self,
-      now.requests - baseline.requests,
-      now.replies - baseline.replies,
-    )
+    const [requests, replies] = [now.requests - baseline.requests, now.replies - baseline.replies]
+    const [reason, description] = classifyLoss(address, self, requests, replies)
     findings.push({ service, uid, reason, message: formatSummaryLine(service, description) })
   }
   return { baselines, findings }

@@ -14,12 +14,6 @@ export const findSilentLeaders = (
         const ip = ips.find((address) => silentLeaders.has(address))
         const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []
-        return [
-          {
-            service,
-            uid,
-            reason: "NoReply",
-            message: formatSummaryLine(service, summarizeLostReplies(ip, leader, false)),
-          },
-        ]
+        const message = formatSummaryLine(service, summarizeLostReplies(ip, leader, false))
+        return [{ service, uid, reason: "NoReply", message }]
       })

@@ -157,14 +157,12 @@ function writeStatuses(state: ReportsState): ReportsState {
 }
 
 function onLayer2Event(state: ReportsState, message: Layer2Event, context: Context<Message>): ReportsState {
-  const { config, networkState, splits } = state
+  const { config, networkState } = state
   const serviceEvent = toAddressEvent(message, config.nodeName, networkState.handOverReason)
   if (serviceEvent !== undefined) recordEvent(state, serviceEvent)
   const nowMs = context.environment.clock.monotonicMs()
-  return scheduleCheck(
-    { ...state, splits: recordSplitBrain(splits, message, networkState, config.nodeName, nowMs) },
-    context,
-  )
+  const splits = recordSplitBrain(state.splits, message, networkState, config.nodeName, nowMs)
+  return scheduleCheck({ ...state, splits }, context)
 }
 
 function onNetworkState(
@@ -198,11 +196,12 @@ function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, mes
 /** Schedules a check while a problem exists or is still reported. A running timer is not reset. */
 function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsState {
   if (state.isCheckScheduled) return state
-  const { splits, reported, networkState, withoutSession, unreachable: own, startedMs, checkedMs } = state
+  const { splits, reported, networkState, withoutSession, unreachable, startedMs, checkedMs } = state
   const { yielded, silentLeaders, conflicts } = networkState
-  const contested = conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined)
-  const sizes = [splits.size, yielded.length, silentLeaders.size, own.size, contested.length, withoutSession.length]
-  if (reported.findings.length === 0 && sizes.every((count) => count === 0)) return state
+  const hasProblem =
+    splits.size + silentLeaders.size + unreachable.size + yielded.length + withoutSession.length > 0 ||
+    conflicts.some(({ ownEpoch }) => ownEpoch !== undefined)
+  if (!hasProblem && reported.findings.length === 0) return state
   const nowMs = context.environment.clock.monotonicMs()
   const dueMs = Math.max(nowMs + checkDelayMs, checkedMs + checkIntervalMs, startedMs + firstCheckMs)
   context.timers.set("check", dueMs - nowMs, { kind: "check" })

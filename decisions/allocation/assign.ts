@@ -69,7 +69,10 @@ export function* assignAddresses(
 export const listFallbackCandidates = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
-/** Assigns the best offer of reserved addresses in addition to `keep`, ranking each by its worst. Undefined without offers. */
+/**
+ * Assigns reserved addresses in addition to `keep`. Each offer has one address per family, and the offer whose worst
+ * address ranks best is taken. Returns undefined if there are no offers.
+ */
 export function* assignFallback(
   context: DecisionContext,
   offers: readonly (readonly AddressCandidate[])[],
@@ -111,12 +114,11 @@ export function* assignFromPool(
     const candidates: AddressCandidate[] = []
     for (const pool of names) {
       const response = yield { kind: "take", pool, terms, families: [family], keep: [], dryRun: true }
-      candidates.push(
-        ...(response.ok
-          ? response.value.map((address) => ({ address }))
-          : listFallbackCandidates(response.error).flat()),
-      )
-      if (response.ok) break
+      if (response.ok) {
+        candidates.push(...response.value.map((address) => ({ address })))
+        break
+      }
+      candidates.push(...listFallbackCandidates(response.error).flat())
     }
     offer.push(...candidates.sort((a, b) => compareCandidates(terms.key, a, b)).slice(0, 1))
   }

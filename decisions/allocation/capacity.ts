@@ -27,10 +27,8 @@ export function listAssignableRanges({
     const gap = getPrefixBounds(prefix)
     ranges = ranges.flatMap((range) => {
       if (range.family !== prefix.family || gap.last < range.first || gap.first > range.last) return range
-      const [below, above] = [
-        { ...range, last: gap.first - 1n },
-        { ...range, first: gap.last + 1n },
-      ]
+      const below = { ...range, last: gap.first - 1n }
+      const above = { ...range, first: gap.last + 1n }
       return [below, above].filter(({ first, last }) => first <= last)
     })
   }

@@ -139,15 +139,12 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
   const { service, terms, pools, reasons } = context
   const { pinned, open, skipped } = rankPools(service, pools)
   reasons.push(...skipped)
-  const offers = new Map<
-    string,
-    { readonly addresses: readonly AddressCandidate[]; readonly families: readonly Family[] }
-  >()
+  const offers = new Map<string, { addresses: readonly AddressCandidate[]; families: readonly Family[] }>()
   let acceptable = options
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // A single address from a pool that made an offer would be completed with its reserved address by `addFamily`.
+        // Skip a pool that has offered reserved addresses: after a single free address, `addFamily` would take a reserved one.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -160,14 +157,9 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }
-  const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
-  const granted = yield* assignFallback(
-    context,
-    usable.map(({ addresses }) => addresses),
-  )
+  const usable = offers.values().filter(({ families }) => acceptable.includes(families))
+  const granted = yield* assignFallback(context, [...usable.map(({ addresses }) => addresses)])
   if (granted === undefined) return err({ kind: "none-available" })
-  return withMethod(
-    granted.ok && pinned.some(({ name }) => name === granted.value.pool) ? "pinned" : "automatic",
-    granted,
-  )
+  const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
+  return withMethod(isPinned ? "pinned" : "automatic", granted)
 }

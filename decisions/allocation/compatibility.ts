@@ -20,6 +20,7 @@ export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIden
   return undefined
 }
 
+/** The pools that can serve a Service that requests none, in the order in which they are tried. */
 export interface CandidatePools {
   /** Pools whose `serviceAllocation` selects the Service, by priority and then by name. */
   readonly pinned: readonly Pool[]

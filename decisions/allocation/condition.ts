@@ -13,12 +13,12 @@ import {
   type AllocationRefusal,
   assignmentMethodText,
 } from "./reasons.ts"
-import { canAddFamily, parseRequestedAddresses, getRequestedPools } from "./request.ts"
+import { canAddFamily, getRequestedPools, getValidRequestedAddresses } from "./request.ts"
 
 /** The type of the Service condition that explains its assignment, or why it has none. */
 export const addressAssignedConditionType = `${apiGroup}/AddressAssigned`
 
-const messageLimit = 4096
+const maxMessageLength = 4096
 
 type Rule = "RequestedAddresses" | "RequestedPool" | "PinnedPool" | "AutomaticPool" | "KeptAddress"
 
@@ -35,8 +35,7 @@ const ruleText: Readonly<Record<Rule, string>> = {
  * across restarts.
  */
 export function findAssignmentRule(service: ServiceFacts, pool: Pool): Rule {
-  const requested = parseRequestedAddresses(service)
-  if (requested.ok && requested.value.length > 0) return "RequestedAddresses"
+  if (getValidRequestedAddresses(service).length > 0) return "RequestedAddresses"
   if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
   if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"
   if (isPinnedTo(pool, service)) return "PinnedPool"
@@ -196,5 +195,5 @@ function describeSkippedPools(
 /** Escapes and truncates a message. It can contain a tenant's text, and `kubectl describe` prints it verbatim. */
 const sanitize = (text: string): string => {
   const plain = escapeControlCharacters(text)
-  return plain.length > messageLimit ? `${plain.slice(0, messageLimit - 1)}…` : plain
+  return plain.length > maxMessageLength ? `${plain.slice(0, maxMessageLength - 1)}…` : plain
 }

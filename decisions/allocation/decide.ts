@@ -7,7 +7,6 @@ import { getOtherFamily } from "./families.ts"
 import { keepAddresses } from "./keep.ts"
 import {
   type AllocationVerdict,
-  createDecisionContext,
   type AllocationResult,
   buildVerdict,
   type DecisionContext,
@@ -17,7 +16,7 @@ import {
 } from "./outcome.ts"
 import type { Assignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationRefusal, type AllocationRefusal } from "./reasons.ts"
-import { canAddFamily, getRequestedPools } from "./request.ts"
+import { canAddFamily, getRequestedPools, getSharingConstraints } from "./request.ts"
 import { type AllocationSteps, type AddressGrant, assignFromPool, withConflictChecks } from "./assign.ts"
 import type { AllocationHints } from "./reservations.ts"
 import { findPool } from "./pool-index.ts"
@@ -44,7 +43,8 @@ export function* reconcileAllocation(
   pools: ReadonlyMap<string, Pool>,
   hints: AllocationHints,
 ): AllocationSteps<AllocationVerdict> {
-  const context = createDecisionContext(service, pools, hints)
+  const terms = getSharingConstraints(service)
+  const context: DecisionContext = { service, terms, pools, hints, reasons: [], events: [] }
   const unservable = checkPreconditions(service, pools)
   if (unservable !== undefined) {
     context.reasons.push(unservable)
@@ -134,7 +134,7 @@ const isTransient = ({ kind }: AllocationRefusal): boolean =>
 export function releasesAddress(before: Assignment | undefined, after: Assignment | undefined): boolean {
   if (before === undefined) return false
   if (after === undefined) return true
-  const hasLostAny = (was: readonly string[], is: readonly string[]) => was.some((text) => !is.includes(text))
+  const hasLostAny = (old: readonly string[], now: readonly string[]) => old.some((text) => !now.includes(text))
   return (
     hasLostAny(before.addresses, after.addresses) ||
     hasLostAny(before.terms.ports, after.terms.ports) ||

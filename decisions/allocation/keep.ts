@@ -19,7 +19,9 @@ import {
   getRequestedPools,
 } from "./request.ts"
 
+/** The result of checking the addresses that a Service already has. With `settled`, the decision is complete. */
 export type KeepAddressesResult =
+  /** The Service keeps its address, and may get a second one of the other IP family. */
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
   /** The Service needs new addresses, because it has none or cannot keep them. */
   | { readonly kind: "needs" }
@@ -49,11 +51,8 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
   const isUnchanged = pool !== undefined && !isMovingPool
   if (!requested.ok) {
     reasons.push({ kind: "request-invalid", error: requested.error })
-    addWarningEvent(
-      context,
-      "LoadBalancerFailed",
-      `invalid requested loadbalancer IPs: ${describeAllocationRefusal(requested.error)}`,
-    )
+    const text = `invalid requested loadbalancer IPs: ${describeAllocationRefusal(requested.error)}`
+    addWarningEvent(context, "LoadBalancerFailed", text)
     if (isUnchanged) return settle({ state: "waiting", ingress: current, pool, isWaitingForRelease: false })
     yield { kind: "release", key: service.key }
     return settle({ state: "waiting", ingress: [], isWaitingForRelease: false })
@@ -97,12 +96,8 @@ function matchFamilies(
   const family = getStackFamily(present)
   if (!family.ok) {
     reasons.push({ kind: "current-family-unknown", error: family.error })
-    const text = describeAllocationRefusal(family.error)
-    addWarningEvent(
-      context,
-      "nolbIPsIPFamily",
-      `Failed to retrieve LBIPs IPFamily for ${quoteGoList(present)}: ${text}`,
-    )
+    const text = `Failed to retrieve LBIPs IPFamily for ${quoteGoList(present)}`
+    addWarningEvent(context, "nolbIPsIPFamily", `${text}: ${describeAllocationRefusal(family.error)}`)
   }
   if (wanted === undefined) return undefined
   if (family.ok && (family.value === wanted || (wanted === "dual" && prefersDualStack(service))))
@@ -114,10 +109,6 @@ function matchFamilies(
 function addUnknownFamily(context: DecisionContext, error: IpFamilyError): void {
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
-  const addresses = `${quoteGoList(clusterIPs)} ${clusterIPs[0] ?? ""}`
-  addWarningEvent(
-    context,
-    "noclusterIPsIPFamily",
-    `Failed to retrieve ClusterIPs IPFamily for ${addresses}: ${describeAllocationRefusal(error)}`,
-  )
+  const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteGoList(clusterIPs)} ${clusterIPs[0] ?? ""}`
+  addWarningEvent(context, "noclusterIPsIPFamily", `${text}: ${describeAllocationRefusal(error)}`)
 }

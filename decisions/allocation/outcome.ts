@@ -5,7 +5,7 @@ import type { Verdict } from "../verdict.ts"
 import { needsConditionWrite, buildAddressCondition } from "./condition.ts"
 import type { SharingConstraints } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
-import { deprecatedAnnotationPrefix, poolAnnotation, getSharingConstraints } from "./request.ts"
+import { deprecatedAnnotationPrefix, poolAnnotation } from "./request.ts"
 import type { AllocationHints } from "./reservations.ts"
 
 /** The result of an allocation decision for one Service. */
@@ -56,20 +56,6 @@ export interface DecisionContext {
   readonly events: PendingEvent[]
 }
 
-/** Starts a decision, with no reasons or Events yet. */
-export const createDecisionContext = (
-  service: ServiceFacts,
-  pools: ReadonlyMap<string, Pool>,
-  hints: AllocationHints,
-): DecisionContext => ({
-  hints,
-  service,
-  terms: getSharingConstraints(service),
-  pools,
-  reasons: [],
-  events: [],
-})
-
 /** Adds an Event of type Warning, which is sent only if the decision changes the Service. */
 export function addWarningEvent(context: DecisionContext, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
@@ -108,13 +94,15 @@ export function buildVerdict(
     hasMoved ||
     Object.keys(annotations).length > 0 ||
     needsConditionWrite(service, condition, conclusion.isWaitingForRelease)
+  // Without a change, every reconcile would repeat these warnings.
+  const deprecations = hasChanged ? buildDeprecationEvents(service) : []
   return {
     decision: {
       ...conclusion,
       annotations,
       condition,
       hasChanged,
-      events: [...events, ...reasons.flatMap(toWarningEvents), ...buildDeprecationEvents(service, hasChanged)],
+      events: [...events, ...reasons.flatMap(toWarningEvents), ...deprecations],
     },
     reasons,
   }
@@ -127,12 +115,8 @@ function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
   return [{ type: "Warning", reason: "AddressNotProbed", message: describeAllocationReason(reason) }]
 }
 
-/**
- * Returns the warnings about deprecated annotations. There are none unless the Service changes, or every reconcile
- * would repeat them.
- */
-const buildDeprecationEvents = ({ annotations }: ServiceFacts, hasChanged: boolean): readonly PendingEvent[] =>
-  Object.keys(hasChanged ? annotations : {})
+const buildDeprecationEvents = ({ annotations }: ServiceFacts): readonly PendingEvent[] =>
+  Object.keys(annotations)
     .filter((key) => key.startsWith(deprecatedAnnotationPrefix))
     .map((key) => ({
       type: "Warning",

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import { addressAssignedConditionType, needsConditionWrite } from "./condition.ts"
@@ -20,9 +21,6 @@ export interface PendingWrite {
 export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
-const isSameList = (a: readonly string[], b: readonly string[]) =>
-  a.length === b.length && a.every((ip, i) => ip === b[i])
-
 /**
  * Returns true if `facts` precede the write. After a successful write, any unknown resource version is newer. Before
  * that, a new version with the old status means that another field was changed.
@@ -30,20 +28,19 @@ const isSameList = (a: readonly string[], b: readonly string[]) =>
 export function isWritePending(pendingWrite: PendingWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false
   if (pendingWrite.basedOn.includes(facts.resourceVersion)) return true
-  return !pendingWrite.isWritten && pendingWrite.baseIngresses.some((base) => isSameList(getIngressIps(facts), base))
+  return (
+    !pendingWrite.isWritten && pendingWrite.baseIngresses.some((base) => isDeepStrictEqual(getIngressIps(facts), base))
+  )
 }
 
 /** Returns the Service as it will be after the write. */
 export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<PendingWrite, "desired">): ServiceFacts {
-  const { conditions: present, ...others } = facts
-  const annotations = Object.entries({ ...facts.annotations, ...desired.annotations })
-  const conditions = Object.entries({ ...present, ...desired.conditions })
-  const kept = conditions.flatMap(([k, v]) => (v === undefined ? [] : [[k, v] as const]))
+  const conditions = omitUndefined<Record<string, ServiceCondition>>({ ...facts.conditions, ...desired.conditions })
   return omitUndefined({
-    ...others,
-    conditions: kept.length > 0 ? Object.fromEntries(kept) : undefined,
+    ...facts,
+    conditions: Object.keys(conditions).length > 0 ? conditions : undefined,
     ingress: desired.ingress.map((ip) => ({ ip })),
-    annotations: Object.fromEntries(annotations.flatMap(([k, v]) => (v === undefined ? [] : [[k, v]]))),
+    annotations: omitUndefined<Record<string, string>>({ ...facts.annotations, ...desired.annotations }),
   })
 }
 
@@ -51,7 +48,10 @@ export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<Pending
 export const predatesWrite = (pendingWrite: PendingWrite | undefined, facts: ServiceFacts): boolean =>
   pendingWrite?.basedOn.includes(facts.resourceVersion) === true
 
-/** Returns the status to write for an outcome, or undefined if the Service already has it. */
+/**
+ * Returns the status to write for an outcome, or undefined if the Service already has it. `effective` is the Service
+ * after its pending write, and `isStale` is true if `facts` precede that write.
+ */
 export function buildDesiredStatus(
   facts: ServiceFacts,
   effective: ServiceFacts,
@@ -63,7 +63,7 @@ export function buildDesiredStatus(
   const { ingress, condition, isWaitingForRelease } = outcome
   const isUnchanged =
     pool === facts.annotations[poolAnnotation] &&
-    isSameList(getIngressIps(facts), ingress) &&
+    isDeepStrictEqual(getIngressIps(facts), ingress) &&
     !needsConditionWrite(facts, condition, isWaitingForRelease)
   if (isUnchanged && !isStale) return undefined
   return { ingress, annotations: { [poolAnnotation]: pool }, conditions: { [addressAssignedConditionType]: condition } }

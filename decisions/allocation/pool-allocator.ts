@@ -66,9 +66,8 @@ export class PoolAllocator {
     this.pool = pool
     this.#available = countPoolCapacity(pool)
     this.#blocks = listAssignableRanges(pool).map((block) => {
-      const { first, last } = block
       const isUsable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggyAddress(number, block.family))
-      return { family: block.family, first, last, space: new FreeAddressIndex(first, last, isUsable) }
+      return { ...block, space: new FreeAddressIndex(block.first, block.last, isUsable) }
     })
   }
 
@@ -152,16 +151,13 @@ export class PoolAllocator {
     { except, requireProbe }: NonNullable<AssignOptions["checkNew"]>,
   ): AllocationRefusal | undefined {
     if (except.includes(address)) return undefined
-    if (this.#isExcluded(address)) return { kind: "address-excluded", address, pool: this.pool.name }
+    if (this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
+      return { kind: "address-excluded", address, pool: this.pool.name }
     // A probe for an assigned address would be answered by our own speaker.
     if (this.#used.has(address)) return undefined
     const probe = this.#reservations.get(address)?.probe
     if (probe?.kind === "conflict") return { kind: "address-conflict", address, mac: probe.mac }
     return requireProbe && probe === undefined ? { kind: "probe-pending", address } : undefined
-  }
-
-  #isExcluded(address: Ip): boolean {
-    return this.pool.excluded?.some((prefix) => prefixContains(prefix, address)) ?? false
   }
 
   /** Marks an address as taken while it is assigned or reserved. Returns false if it is excluded. */
@@ -227,9 +223,7 @@ export class PoolAllocator {
     used.backend = backend
     if (sharing === "") return
     const terms = getTermsKey(used)
-    const addresses = this.#shared.get(terms)
-    if (addresses === undefined) this.#shared.set(terms, new Set([address]))
-    else addresses.add(address)
+    this.#shared.set(terms, (this.#shared.get(terms) ?? new Set<Ip>()).add(address))
   }
 
   #checkSharing(terms: SharingConstraints, address: Ip): AllocationRefusal | undefined {

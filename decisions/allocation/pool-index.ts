@@ -1,3 +1,4 @@
+import { memoize } from "../../common/collections.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Family, getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
@@ -11,8 +12,14 @@ interface Range {
   readonly pool: Pool
 }
 
-/** Sorted ranges, cached per map of pools. These maps are immutable. */
-const indexes = new WeakMap<Pools, Readonly<Record<Family, readonly Range[]>>>()
+/** Returns the sorted ranges of all pools. The result is cached, because a map of pools is immutable. */
+const getIndex = memoize((pools: Pools) => {
+  const index: Record<Family, Range[]> = { ipv4: [], ipv6: [] }
+  for (const pool of pools.values())
+    for (const block of pool.blocks) index[block.family].push({ ...getPrefixBounds(block), pool })
+  for (const ranges of Object.values(index)) ranges.sort((a, b) => (a.first < b.first ? -1 : 1))
+  return index
+})
 
 /** Returns the pool that contains all these addresses, if any. Respects `avoidBuggyIPs`. */
 export function findPool(pools: Pools, addresses: readonly Ip[]): Pool | undefined {
@@ -45,15 +52,4 @@ function findOwner(pools: Pools, address: Ip): Pool | undefined {
   const range = ranges[low - 1]
   if (range === undefined || number > range.last) return undefined
   return range.pool.avoidBuggyIPs && isBuggyAddress(number, family) ? undefined : range.pool
-}
-
-function getIndex(pools: Pools): Readonly<Record<Family, readonly Range[]>> {
-  const known = indexes.get(pools)
-  if (known !== undefined) return known
-  const index: Record<Family, Range[]> = { ipv4: [], ipv6: [] }
-  for (const pool of pools.values())
-    for (const block of pool.blocks) index[block.family].push({ ...getPrefixBounds(block), pool })
-  for (const ranges of Object.values(index)) ranges.sort((a, b) => (a.first < b.first ? -1 : 1))
-  indexes.set(pools, index)
-  return index
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -61,21 +62,16 @@ export class Reservations {
   }
 
   setProbeStatus(address: Ip, status: ProbeStatus | undefined): void {
-    if (status === undefined) this.#probes.delete(address)
-    else this.#probes.set(address, status)
+    setOrDelete(this.#probes, address, status)
     this.#changed.add(address)
   }
 
   getHints(service: ServiceFacts): AllocationHints {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, string>()
-    for (const address of [
-      ...(retained ?? []),
-      ...getValidRequestedAddresses(service),
-      ...parseCurrentAddresses(service),
-    ]) {
-      const use = this.#findKnownUse(address, service.key)
-      if (use !== undefined) knownUses.set(address, use)
+    const named = [...getValidRequestedAddresses(service), ...parseCurrentAddresses(service)]
+    for (const address of [...(retained ?? []), ...named]) {
+      setOrDelete(knownUses, address, this.#findKnownUse(address, service.key))
     }
     return omitUndefined({ retained, knownUses: knownUses.size > 0 ? knownUses : undefined })
   }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { setOrDelete } from "../../common/collections.ts"
 import {
   type AddressRecord,
   type AddressRecords,
@@ -112,8 +113,7 @@ export class RetentionTable {
     const previous = this.#records.get(key)
     if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
     this.revision++
-    if (record === undefined) this.#records.delete(key)
-    else this.#records.set(key, record)
+    setOrDelete(this.#records, key, record)
     if (previous?.releasedAtMs !== undefined) for (const address of previous.addresses) this.#index(address, key)
     if (record?.releasedAtMs !== undefined)
       for (const address of record.addresses) this.#index(address, key, record.releasedAtMs)

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Endpoint, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
@@ -138,14 +139,7 @@ function withhold(reason: WithdrawalReason, cause: BgpReason): Verdict<BgpDecisi
 function buildRoute(ip: Ip, advertisement: BGPAdvertisement): AdvertisedRoute {
   const { aggregationLength, aggregationLengthV6, localPref, communities, med, prepend, peers } = advertisement
   const length = getIpFamily(ip) === "ipv4" ? aggregationLength : aggregationLengthV6
-  return {
-    prefix: toEnclosingPrefix(ip, length).text,
-    localPref,
-    communities,
-    ...(med !== undefined && { med }),
-    ...(prepend !== undefined && { prepend }),
-    peers,
-  }
+  return omitUndefined({ prefix: toEnclosingPrefix(ip, length).text, localPref, communities, med, prepend, peers })
 }
 
 type Pair = readonly [BGPAdvertisement, BGPAdvertisement]
@@ -183,13 +177,12 @@ function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPre
 function findAttributeConflict(
   overlapping: readonly Pair[],
 ): { readonly attribute: Attribute; readonly between: readonly [AttributeValue, AttributeValue] } | undefined {
-  const attributes: readonly (readonly [Attribute, (advertisement: BGPAdvertisement) => number | undefined])[] = [
-    ["MED", ({ med }) => med],
-    ["AS path prepend", ({ prepend }) => prepend],
-  ]
-  for (const [attribute, getValue] of attributes)
+  for (const [attribute, field] of [
+    ["MED", "med"],
+    ["AS path prepend", "prepend"],
+  ] as const)
     for (const [a, b] of overlapping) {
-      const [left, right] = [getValue(a), getValue(b)]
+      const [left, right] = [a[field], b[field]]
       if (left === undefined || right === undefined || left === right) continue
       const between = [
         { advertisement: a.name, value: left },

@@ -162,8 +162,8 @@ function hasLostLink(node: string, { ips, advertisements, view }: ElectionContex
 function findNodeExclusion(node: string, context: ElectionContext): ExclusionReason | undefined {
   const { ips, advertisements, policies, view } = context
   const ineligibleReason = findIneligibleReason(view, node)
-  const rules = findMetallbExclusion(node, context)
-  if (rules !== undefined) return rules
+  const metallbReason = findMetallbExclusion(node, context)
+  if (metallbReason !== undefined) return metallbReason
   if (context.owner !== undefined && context.owner !== node) return "address-of-other-node"
   if (policies === undefined) return ineligibleReason
   const outside = advertisements

@@ -34,12 +34,12 @@ export function selectCandidates(
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
-  const passed = incompatibleNodes.map(
+  const unsupported = incompatibleNodes.map(
     (node): Layer2Reason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
   return {
     candidates: eligible.filter((node) => !withoutDrainSupport.has(node)),
-    reasons: [...listExclusions(), ...passed],
+    reasons: [...listExclusions(), ...unsupported],
   }
 }
 

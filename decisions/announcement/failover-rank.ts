@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -30,7 +31,10 @@ export interface FailoverRank {
    * restricted.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
-  /** Further nodes that rank before this one until gossip has spread its `sticky` claim or their drain. Absent if none. */
+  /**
+   * Further nodes that rank before this one for a speaker that has not yet learned of this node's `sticky` claim, or of
+   * their drain. Absent if there are none.
+   */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
    * Details for the election policy `sticky`, if it applies. `isDefaultLeader` is true if this node would also be
@@ -71,24 +75,23 @@ export function computeFailoverRank(
   const listEligible = (clusterView: ClusterView): readonly string[] =>
     nodes.filter((node) => findExclusionIfAlive(node, { ...context, view: clusterView }) === undefined)
   const eligible = listEligible(view)
-  const { claims, spread } = getElectionPrecedence(election.ip, policies)
-  const spreadOnly: ElectionPrecedence = { ...(spread && { spread }) }
-  const rank = (precedence: ElectionPrecedence, among = eligible): readonly string[] =>
-    rankCandidates(among, election.ip, (node) => computePreferenceScore(node, advertisements), {
-      ...preferred,
-      ...precedence,
-    }).map(({ node }) => node)
+  const precedence = getElectionPrecedence(election.ip, policies)
+  const { claims, spread } = precedence
+
+  const getScore = (node: string) => computePreferenceScore(node, advertisements)
+  const rank = (criteria: ElectionPrecedence, among = eligible): readonly string[] =>
+    rankCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
   // If no speaker is dead, the election has ranked the same nodes already.
   const elected = election.candidates.map(({ node }) => node)
-  const isElected = view.withoutDrainSupport === undefined && eligible.length === elected.length
-  const order = isElected ? elected : rank({ ...spreadOnly, ...(claims && { claims }) })
+  const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
+  const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
   // A member behind a partition has not seen this node's `sticky` claim. Use an order that both sides can compute:
   // without the claim, and with only the first node of `spread`.
-  const withoutOwnClaim: ElectionPrecedence = {
-    ...(spread && { spread: spread.slice(0, 1) }),
-    ...(claims && { claims: new Map([...claims].filter(([node]) => node !== me)) }),
-  }
+  const withoutOwnClaim: ElectionPrecedence = omitUndefined({
+    spread: spread?.slice(0, 1),
+    claims: claims && new Map([...claims].filter(([node]) => node !== me)),
+  })
   const orderWithoutClaim = claims?.has(me) || spread ? rank(withoutOwnClaim) : order
   const ahead = [
     ...inElection,
@@ -102,15 +105,15 @@ export function computeFailoverRank(
     const interfaces = mergeInterfaces(listCovering(name))
     return interfaces === "all" ? [] : [[name, interfaces] as const]
   })
-  return {
+  return omitUndefined({
     ips: scope.shared?.ips ?? ips,
     interfaces: mergeInterfaces(filterBySubnet(listCovering(me), context)),
     ahead,
-    ...(elected.indexOf(me) > maxLiveSpeakersAhead && { isDistant: true }),
-    ...(limited.length > 0 && { interfacesOf: Object.fromEntries(limited) }),
-    ...(aheadWithStaleGossip.length > 0 && { aheadWithStaleGossip }),
-    ...(policies?.isSticky === true && { sticky: { isDefaultLeader: rank(spreadOnly)[0] === me } }),
-  }
+    isDistant: elected.indexOf(me) > maxLiveSpeakersAhead || undefined,
+    interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,
+    aheadWithStaleGossip: aheadWithStaleGossip.length > 0 ? aheadWithStaleGossip : undefined,
+    sticky: policies?.isSticky ? { isDefaultLeader: rank(omitUndefined({ spread }))[0] === me } : undefined,
+  })
 }
 
 function listAhead(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {

@@ -61,13 +61,9 @@ export function decideLayer2(
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
   }
-  const selective = findSharingConflict(advertisements, service)
-  if (selective !== undefined) {
-    return withhold("sharedIPWithServiceSelector", {
-      rule: "shared-ip-with-service-selector",
-      advertisement: selective.name,
-    })
-  }
+  const advertisement = findSharingConflict(advertisements, service)?.name
+  if (advertisement !== undefined)
+    return withhold("sharedIPWithServiceSelector", { rule: "shared-ip-with-service-selector", advertisement })
   const covering = advertisements.filter(({ nodes }) => nodes.has(me))
   if (covering.length === 0) {
     return withhold("noMatchingAdvertisement", {
@@ -123,18 +119,18 @@ export function decideLayer2(
   return { decision: { kind: "announce", interfaces, interfacesMissing }, reasons }
 }
 
+/** Returns the elected node, or undefined if no election was held. */
+export const findLayer2Leader = ({ reasons }: Verdict<Layer2Decision, Layer2Reason>): string | undefined =>
+  reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
+
 /**
  * Returns the leader to which this node can hand over. Returns undefined if no other node leads, or if this node cannot
  * serve in the meantime.
  */
-export function findSuccessor(
-  { reasons }: Verdict<Layer2Decision, Layer2Reason>,
-  nodeName: string,
-): string | undefined {
-  const election = reasons.find((reason) => reason.rule === "election")
-  const leader = election?.candidates[0]?.node
+export function findSuccessor(verdict: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): string | undefined {
+  const leader = findLayer2Leader(verdict)
   if (leader === undefined || leader === nodeName) return undefined
-  const own = reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
+  const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
   return isIneligibleReason(own.reason) && allowsHandOver(own.reason) ? leader : undefined
 }
@@ -151,13 +147,7 @@ export function isExcludedOnlyByDrain({ reasons }: Verdict<Layer2Decision, Layer
 }
 
 const isIneligibleReason = (reason: ExclusionReason): reason is IneligibleReason =>
-  typeof reason === "string" &&
-  reason !== "not-a-member" &&
-  reason !== "not-covered" &&
-  reason !== "address-of-other-node" &&
-  reason !== "no-local-endpoint" &&
-  reason !== "link-down" &&
-  reason !== "drain-unsupported"
+  typeof reason === "string" && Object.hasOwn(withdrawalReasons, reason)
 
 function withhold(
   reason: WithdrawalReason,

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { hashAddress, hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
@@ -85,7 +86,7 @@ export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefin
   const { facts } = policies
   const claims = policies.isSticky ? facts.claims.get(hashAddress(ip)) : undefined
   const spread = policies.isSpread ? facts.spread.orders.get(ip) : undefined
-  return { ...(claims && { claims }), ...(spread && { spread }) }
+  return omitUndefined({ claims, spread })
 }
 
 /** Returns the policy that determined the leader, if any. */
@@ -127,9 +128,8 @@ export function buildElectionFacts(metas: ReadonlyMap<string, NodeMeta>, spread:
   const subnets = new Map<string, NodeSubnets>()
   for (const [node, meta] of metas) {
     for (const { address, epoch } of meta.claims ?? []) {
-      const known = claims.get(address)
-      if (known === undefined) claims.set(address, new Map([[node, epoch]]))
-      else known.set(node, Math.max(epoch, known.get(node) ?? 0))
+      const epochs = claims.get(address) ?? new Map<string, number>()
+      claims.set(address, epochs.set(node, Math.max(epoch, epochs.get(node) ?? 0)))
     }
     if (meta.subnets === undefined) continue
     const list = meta.subnets.list.flatMap(({ interface: tag, prefix: text }) => {

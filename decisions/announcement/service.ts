@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
@@ -27,6 +28,7 @@ export type ServiceDecision =
   /** The Service belongs to another load balancer. */
   | { readonly kind: "ignored" }
 
+/** A rule that contributed to a decision, and applies to both protocols. */
 export type ServiceReason =
   | { readonly rule: "deleted" }
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
@@ -48,7 +50,11 @@ export function decideService(
 ): ServiceVerdict {
   if (service === undefined) return stop("serviceDeleted", { rule: "deleted" })
   if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {
-    return { decision: { kind: "ignored" }, reasons: [buildOtherClassReason(service, view.loadBalancerClass)] }
+    const classes = { serviceClass: service.loadBalancerClass, ownClass: view.loadBalancerClass }
+    return {
+      decision: { kind: "ignored" },
+      reasons: [omitUndefined<ServiceReason>({ rule: "other-class", ...classes })],
+    }
   }
   if (service.type !== "LoadBalancer") {
     return stop("notLoadBalancer", { rule: "not-load-balancer", type: service.type })
@@ -63,23 +69,12 @@ export function decideService(
   if (first === undefined) return stop("noIPAllocated", { rule: "no-address" })
   const pool = findServicePool(ips, view.snapshot, service.labels)
   if (pool === undefined) return stop("ipNotAllowed", { rule: "address-not-allowed", ips })
+  const { name, layer2Ips, l2Advertisements } = pool
+  const bgp = decideBgp(service, ips, pool, endpoints, view)
+  const layer2 = decideLayer2(service, layer2Ips ?? [first, ...others], l2Advertisements, endpoints, view, scope)
   return {
-    decision: {
-      kind: "considered",
-      pool: pool.name,
-      ips,
-      ...(pool.layer2Ips && { layer2Ips: pool.layer2Ips }),
-      bgp: decideBgp(service, ips, pool, endpoints, view),
-      layer2: decideLayer2(
-        service,
-        pool.layer2Ips ?? [first, ...others],
-        pool.l2Advertisements,
-        endpoints,
-        view,
-        scope,
-      ),
-    },
-    reasons: [{ rule: "pool", pool: pool.name, ips }],
+    decision: omitUndefined({ kind: "considered", pool: name, ips, layer2Ips, bgp, layer2 }),
+    reasons: [{ rule: "pool", pool: name, ips }],
   }
 }
 
@@ -101,17 +96,6 @@ export const hasLoadBalancerClass = (service: ServiceFacts, ownClass: string | u
 
 function stop(reason: WithdrawalReason, cause: ServiceReason): ServiceVerdict {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
-}
-
-function buildOtherClassReason(
-  { loadBalancerClass: serviceClass }: ServiceFacts,
-  ownClass: string | undefined,
-): ServiceReason {
-  return {
-    rule: "other-class",
-    ...(serviceClass === undefined ? {} : { serviceClass }),
-    ...(ownClass === undefined ? {} : { ownClass }),
-  }
 }
 
 /** Formats a reason that applies to both protocols. */

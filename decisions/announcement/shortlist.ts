@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import {
   selectAdvertisements,
@@ -47,8 +48,8 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   const candidates: RankedCandidate[] = []
   const dead: RankedCandidate[] = []
   const drained: RankedCandidate[] = []
-  const pool = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
-  for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : pool) {
+  const considered = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
+  for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
     if (!isBefore(ranked, candidates[maxLiveSpeakersAhead]) || !hasSpeaker(node, input.view)) continue
     const reason = findExclusionIfAlive(node, context)
@@ -61,7 +62,7 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
   const { claims, spread = [] } = getElectionPrecedence(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
-  return { nodes: [...names].sort(), ...(cutoff && { cutoff }) }
+  return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 
 /** Returns true if `node`, which has changed and is not on the shortlist, belongs on it now. `input` has the new view. */

@@ -44,19 +44,19 @@ export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): Sp
     if (place === undefined || !entry.candidates.includes(place)) orphans.push(entry)
     else {
       holders.set(entry.ip, place)
-      addLoad(loads, place, 1)
+      addLoad(loads, place)
     }
   }
   layOut(orphans, ({ candidates }) => candidates, loads, holders)
 
-  const seconds = new Map<Ip, string>()
+  const successors = new Map<Ip, string>()
   const byHolder = Map.groupBy(entries, ({ ip }) => holders.get(ip))
   for (const [holder, held] of byHolder) {
     if (holder === undefined) continue
-    layOut(held, ({ candidates }) => candidates.filter((node) => node !== holder), new Map(loads), seconds)
+    layOut(held, ({ candidates }) => candidates.filter((node) => node !== holder), new Map(loads), successors)
   }
   const orders = entries.map(({ ip }) => {
-    const named = [places.get(ip), holders.get(ip), seconds.get(ip)].filter((node) => node !== undefined)
+    const named = [places.get(ip), holders.get(ip), successors.get(ip)].filter((node) => node !== undefined)
     return [ip, [...new Set(named)]] as const
   })
   return { orders: new Map(orders), shares: loads }
@@ -87,19 +87,17 @@ function placeEvenly(
   loads: Loads,
   into: Map<Ip, string>,
 ): void {
-  const { full, extra } = computeEvenLoad(
-    nodes.map((node) => loads.get(node) ?? 0),
-    entries.length,
-  )
-  let above = extra
+  const current = nodes.map((node) => loads.get(node) ?? 0)
+  const { full, extra } = computeEvenLoad(current, entries.length)
+  let extraLeft = extra
   const pairs = entries.flatMap(({ ip }) => nodes.map((node) => ({ ip, node, distance: getDistance(node, ip) })))
   pairs.sort((a, b) => a.distance - b.distance || (a.ip < b.ip ? -1 : 1))
   for (const { ip, node } of pairs) {
     const load = loads.get(node) ?? 0
-    if (load > full || into.has(ip) || (load === full && above === 0)) continue
-    if (load === full) above--
+    if (load > full || into.has(ip) || (load === full && extraLeft === 0)) continue
+    if (load === full) extraLeft--
     into.set(ip, node)
-    addLoad(loads, node, 1)
+    addLoad(loads, node)
   }
 }
 
@@ -120,8 +118,8 @@ function computeEvenLoad(loads: readonly number[], more: number): { readonly ful
   return { full, extra: left }
 }
 
-function addLoad(loads: Loads, node: string, count: number): void {
-  loads.set(node, (loads.get(node) ?? 0) + count)
+function addLoad(loads: Loads, node: string): void {
+  loads.set(node, (loads.get(node) ?? 0) + 1)
 }
 
 /** Caches `getDistance`, because hashing dominates the run time and the same pairs recur. */

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AdvertisedRoute } from "./route.ts"
 import type { ServiceDecision } from "./service.ts"
@@ -89,19 +90,15 @@ function applyProtocolDecisions(
   }
 
   if (bgp.decision.kind === "announce") {
-    const next = { pool, ips, ...pickProtocol("layer2", held), bgp: { routes: bgp.decision.routes } }
+    const next: Announcement = omitUndefined({ pool, ips, layer2: held?.layer2, bgp: { routes: bgp.decision.routes } })
     if (!isSameJson(held?.bgp, next.bgp)) steps.push({ kind: "announced", protocol: "bgp", announcement: next })
     held = next
   } else held = dropProtocol("bgp", held, bgp.decision.reason, steps)
 
   if (layer2.decision.kind === "announce") {
     const { interfaces, interfacesMissing } = layer2.decision
-    const next = {
-      pool,
-      ips,
-      ...pickProtocol("bgp", held),
-      layer2: { interfaces, interfacesMissing, ...(decision.layer2Ips && { ips: decision.layer2Ips }) },
-    }
+    const announced: Layer2Announcement = omitUndefined({ interfaces, interfacesMissing, ips: decision.layer2Ips })
+    const next: Announcement = omitUndefined({ pool, ips, bgp: held?.bgp, layer2: announced })
     if (!isSameJson(held?.layer2, next.layer2)) {
       steps.push({ kind: "announced", protocol: "layer2", announcement: next })
       if (interfacesMissing && interfaces !== "all") steps.push({ kind: "interfaces-missing", ips, interfaces })
@@ -112,14 +109,6 @@ function applyProtocolDecisions(
   return { after: isSameJson(before, held) ? before : held, steps }
 }
 
-function pickProtocol(
-  protocol: AnnouncementProtocol,
-  held: Announcement | undefined,
-): Pick<Announcement, AnnouncementProtocol> {
-  const kept = held?.[protocol]
-  return kept === undefined ? {} : { [protocol]: kept }
-}
-
 function dropProtocol(
   protocol: AnnouncementProtocol,
   held: Announcement | undefined,
@@ -127,8 +116,8 @@ function dropProtocol(
   steps: AnnouncementStep[],
 ): Announcement | undefined {
   if (held?.[protocol] === undefined) return held
-  const other = pickProtocol(protocol === "bgp" ? "layer2" : "bgp", held)
-  if (Object.keys(other).length > 0) return { pool: held.pool, ips: held.ips, ...other }
+  const { [protocol]: _, ...rest } = held
+  if (held.bgp !== undefined && held.layer2 !== undefined) return rest
   steps.push(buildWithdrawnStep(held, reason))
   return undefined
 }
