@@ -101,9 +101,9 @@ export class ConflictHandler {
 
   /** Stops covering for a node that forwards traffic, if requests are answered in its name. */
   #onReply(ip: Ip, name: string): void {
-    const peer = this.#detector.peers.get(name)
-    if (this.#ownership.getState(ip) !== "covering" || peer === undefined || !this.#detector.forwarding.has(peer))
-      return
+    const { peers, forwarding } = this.#detector
+    const peer = peers.get(name)
+    if (peer === undefined || !forwarding.has(peer) || this.#ownership.getState(ip) !== "covering") return
     peer.isFiltered = true
     this.#ownership.evaluateAll()
   }

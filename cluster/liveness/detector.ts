@@ -199,8 +199,9 @@ export class FailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // A speaker that is silent here, but accepts connections on another segment, may have lost only this one.
-    if (result === "refused" || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
+    // A speaker that has not crashed, and accepts connections only on another segment, may have lost this one.
+    const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
+    if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
       peer.isPortOpen = true
       peer.nextPortProbeMs = 0

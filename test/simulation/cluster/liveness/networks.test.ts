@@ -53,6 +53,16 @@ for (const [family, prefix] of [
     t.deepEqual([...new Set(announcers)], [it.leader])
   })
 
+  test(`${family}: the clients stay while a restarted speaker has joined gossip on another segment and sends no heartbeats yet`, async (t) => {
+    const it = await start({ second: "card" })
+    it.sim.network.killProcess(it.leader)
+    await it.sim.runFor(1000)
+    it.blocked.set(it.leader, "all")
+    it.start(it.leader)
+    await it.sim.runFor(1500)
+    t.is(it.cache.get(address), it.leader)
+  })
+
   test(`${family}: the clients of a crashed speaker move when gossip agrees`, async (t) => {
     const it = await start()
     it.sim.network.killProcess(it.leader)
