@@ -22,7 +22,7 @@ export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
     )
   }
   const decoded = cloneJson(body)
-  if (!kind.custom) {
+  if (!kind.isCustom) {
     decoded["apiVersion"] ??= apiVersion
     decoded["kind"] ??= kind.kind
   }
@@ -52,7 +52,7 @@ export function normalizeObject(
   const metadata = decodeMetadata(object)
   const unknown: string[] = []
   let body = pruneUnknownFields(kind.schema, { ...object, metadata: {} }, "", unknown) as JsonObject
-  if (!kind.custom) {
+  if (!kind.isCustom) {
     const error = findTypeError(kind.schema, body, kind.kind)
     if (error !== undefined) throw undecodableError(kind, error)
     if (kind.schema !== undefined) body = dropZeroValues(kind.schema, body) as JsonObject
@@ -65,8 +65,8 @@ export function normalizeObject(
     }
   }
   const result = { ...body, apiVersion: object.apiVersion, kind: object.kind, metadata } as KubeObject
-  if (shouldApplyDefaults && kind.custom) fillDefaults(kind.schema, result)
-  if (shouldApplyDefaults) kind.rules.defaults?.(result)
+  if (shouldApplyDefaults && kind.isCustom) fillDefaults(kind.schema, result)
+  if (shouldApplyDefaults) kind.rules.applyDefaults?.(result)
   return { object: result, unknown }
 }
 
@@ -78,7 +78,7 @@ export function validateObject(
   subresource: string,
 ): readonly StatusCause[] {
   const out: StatusCause[] = validateMetadata(kind, object.metadata)
-  if (kind.custom && kind.schema !== undefined) {
+  if (kind.isCustom && kind.schema !== undefined) {
     const errors = validateAgainstSchema(kind.schema, omit(object, "metadata"), "")
     out.push(...(errors.length > 0 ? errors : checkCelRules(kind.schema, object, old, "")))
     if (errors.length > 0 && hasCelRules(kind.schema)) {

@@ -42,11 +42,11 @@ export function parseMediaType(header: string | undefined): string {
  * Parses a JSON, YAML or protobuf body. `kindName` is used in errors.
  * @throws {ApiError} 400 or 415.
  */
-export function parseObject(bytes: Buffer, type: string, kindName: string, custom: boolean): unknown {
+export function parseObject(bytes: Buffer, type: string, kindName: string, isCustom: boolean): unknown {
   if (type === "" || type === "application/json") return parseJson(bytes, kindName)
   if (type === "application/yaml" || type === "application/x-yaml") return parseYamlText(bytes)
-  if (type === protobufType && !custom) return decodeProtobuf(bytes)
-  throw unsupportedMediaTypeError(["application/json", "application/yaml", ...(custom ? [] : [protobufType])])
+  if (type === protobufType && !isCustom) return decodeProtobuf(bytes)
+  throw unsupportedMediaTypeError(["application/json", "application/yaml", ...(isCustom ? [] : [protobufType])])
 }
 
 function parseJson(bytes: Buffer, kindName: string): unknown {
@@ -59,7 +59,7 @@ function parseJson(bytes: Buffer, kindName: string): unknown {
       `the object provided is unrecognized (must be of type ${kindName}): couldn't get version/kind; json parse error: ${formatJsonError(text, error)} (${text.slice(0, MAX_SHOWN) || "<empty>"})`,
     )
   }
-  return checkedDepth(value)
+  return checkDepth(value)
 }
 
 /**
@@ -74,7 +74,7 @@ export function parseYamlText(bytes: Buffer): unknown {
   } catch (error) {
     throw badRequestError(`error decoding YAML: ${error instanceof Error ? (error.message.split("\n")[0] ?? "") : ""}`)
   }
-  return checkedDepth(value)
+  return checkDepth(value)
 }
 
 /** Converts each BigInt that is a safe integer to a number. */
@@ -92,7 +92,7 @@ function withNumbers(value: unknown): unknown {
 export function parsePatch(bytes: Buffer): unknown {
   const text = bytes.toString("utf8")
   try {
-    return checkedDepth(readExactJson(text))
+    return checkDepth(readExactJson(text))
   } catch (error) {
     if (error instanceof ApiError) throw error
     throw badRequestError(`error decoding patch: ${formatJsonError(text, error)}`)
@@ -109,7 +109,7 @@ function formatJsonError(text: string, error: unknown): string {
 }
 
 /** Limits the nesting depth, which protects all recursive code from a stack overflow. */
-function checkedDepth(value: unknown): unknown {
+function checkDepth(value: unknown): unknown {
   let level: unknown[] = [value]
   for (let depth = 0; level.length > 0; depth++) {
     if (depth > MAX_DEPTH) throw badRequestError(`the object is nested more than ${MAX_DEPTH} levels deep`)

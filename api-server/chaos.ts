@@ -1,8 +1,8 @@
 /**
- * An injected failure. `reset` breaks the connection before the request is processed, and `lost-answer` afterwards. The
+ * An injected failure. `reset` breaks the connection before the request is processed, and `lost-response` afterwards. The
  * others respond with 429 and 500.
  */
-export type InjectedFailure = "reset" | "lost-answer" | "too-many-requests" | "internal-error"
+export type InjectedFailure = "reset" | "lost-response" | "too-many-requests" | "internal-error"
 
 /** Settings for failure injection. They can be changed while the server runs. */
 export interface FailureInjection {
@@ -21,7 +21,7 @@ export function createFailureInjection(): FailureInjection {
   return {
     delayMs: 0,
     errorRate: 0,
-    errors: ["reset", "lost-answer", "too-many-requests", "internal-error"],
+    errors: ["reset", "lost-response", "too-many-requests", "internal-error"],
     applies: () => true,
   }
 }

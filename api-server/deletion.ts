@@ -31,7 +31,7 @@ export class ObjectDeleter {
     kind: ServedKind,
     key: ObjectKey,
     options: DeleteOptions,
-    dryRun: boolean,
+    isDryRun: boolean,
   ): { object: KubeObject; isRemoved: boolean } {
     const object = this.#store.get(key)
     if (object === undefined) throw notFoundError(kind, key.name)
@@ -46,17 +46,17 @@ export class ObjectDeleter {
     }
     if (isNamespace(kind) && permanent.has(key.name))
       throw forbiddenError(kind, key.name, "this namespace may not be deleted")
-    if (dryRun) return { object, isRemoved: !this.held(kind, object) }
-    return this.#end(key, object, isNamespace(kind))
+    if (isDryRun) return { object, isRemoved: !this.hasFinalizers(kind, object) }
+    return this.#removeOrMark(key, object, isNamespace(kind))
   }
 
   /** Returns true if finalizers keep the object after its deletion. */
-  held(kind: ServedKind, object: KubeObject): boolean {
-    return isHeld(object, isNamespace(kind))
+  hasFinalizers(kind: ServedKind, object: KubeObject): boolean {
+    return hasFinalizers(object, isNamespace(kind))
   }
 
   /** Called for every event of the store, after it was written. */
-  follow(event: StoreEvent): void {
+  observe(event: StoreEvent): void {
     this.#index(event.key, event.old, event.object, event.type === "DELETED")
     if (event.key.storageKey === "/namespaces" && event.type === "MODIFIED") this.finishNamespace(event.key.name)
     if (event.type !== "DELETED") return
@@ -70,14 +70,15 @@ export class ObjectDeleter {
     const key: ObjectKey = { storageKey: "/namespaces", namespace: "", name }
     if (this.#finishing.has(name) || this.#store.get(key)?.metadata.deletionTimestamp === undefined) return
     this.#finishing.add(name)
-    for (const entry of this.#store.inNamespace(name)) {
+    for (const entry of this.#store.listKeysInNamespace(name)) {
       // Read it again, because an earlier deletion may have cascaded to it.
       const object = this.#store.get(entry)
-      if (object !== undefined && object.metadata.deletionTimestamp === undefined) this.#end(entry, object, false)
+      if (object !== undefined && object.metadata.deletionTimestamp === undefined)
+        this.#removeOrMark(entry, object, false)
     }
     this.#finishing.delete(name)
     const namespace = this.#store.get(key)
-    if (namespace === undefined || this.#store.inNamespace(name).length > 0) return
+    if (namespace === undefined || this.#store.listKeysInNamespace(name).length > 0) return
     const finished = { ...namespace, spec: {} }
     if ((namespace.metadata.finalizers ?? []).length === 0) this.#store.remove(key, finished)
   }
@@ -87,14 +88,18 @@ export class ObjectDeleter {
     for (const { key, object } of this.#store.dump().objects) this.#index(key, undefined, object, false)
   }
 
-  #end(key: ObjectKey, object: KubeObject, namespace: boolean): { object: KubeObject; isRemoved: boolean } {
-    if (!isHeld(object, namespace)) {
+  #removeOrMark(
+    key: ObjectKey,
+    object: KubeObject,
+    isNamespaceObject: boolean,
+  ): { object: KubeObject; isRemoved: boolean } {
+    if (!hasFinalizers(object, isNamespaceObject)) {
       return { object: this.#store.remove(key) ?? object, isRemoved: true }
     }
     if (object.metadata.deletionTimestamp !== undefined) return { object, isRemoved: false }
     const metadata = { ...object.metadata, deletionTimestamp: formatTimestamp(this.#nowMs()) }
     if (metadata.generation !== undefined) metadata.generation++
-    const marked: KubeObject = namespace
+    const marked: KubeObject = isNamespaceObject
       ? { ...object, metadata, status: { ...object.status, phase: "Terminating" } }
       : { ...object, metadata: { ...metadata, deletionGracePeriodSeconds: 0 } }
     return { object: this.#store.put(key, marked), isRemoved: false }
@@ -104,16 +109,16 @@ export class ObjectDeleter {
     for (const key of Array.from(this.#dependents.get(uid)?.values() ?? [])) {
       const object = this.#store.get(key)
       if (object === undefined || object.metadata.deletionTimestamp !== undefined) continue
-      const owners = ownersOf(object)
-      const ownerless = owners.every((owner) => owner === uid || !this.#store.hasUid(owner))
-      if (ownerless) this.#end(key, object, false)
+      const owners = getOwnerUids(object)
+      const isOrphaned = owners.every((owner) => owner === uid || !this.#store.hasUid(owner))
+      if (isOrphaned) this.#removeOrMark(key, object, false)
     }
   }
 
   #index(key: ObjectKey, old: KubeObject | undefined, object: KubeObject, isRemoved: boolean): void {
     const id = `${key.storageKey} ${key.namespace}/${key.name}`
-    const before = old === undefined ? [] : ownersOf(old)
-    const now = isRemoved ? [] : ownersOf(object)
+    const before = old === undefined ? [] : getOwnerUids(old)
+    const now = isRemoved ? [] : getOwnerUids(object)
     for (const owner of before) {
       if (now.includes(owner)) continue
       const keys = this.#dependents.get(owner)
@@ -128,13 +133,13 @@ export class ObjectDeleter {
   }
 }
 
-function ownersOf(object: KubeObject): string[] {
+function getOwnerUids(object: KubeObject): string[] {
   return (object.metadata.ownerReferences ?? []).filter(isObject).map((owner) => getStringAt(owner, "uid"))
 }
 
 const isNamespace = (kind: ServedKind): boolean => kind.storageKey === "/namespaces"
 
-function isHeld(object: KubeObject, namespace: boolean): boolean {
+function hasFinalizers(object: KubeObject, isNamespaceObject: boolean): boolean {
   if ((object.metadata.finalizers ?? []).length > 0) return true
-  return namespace && getArrayAt(object, "spec", "finalizers").length > 0
+  return isNamespaceObject && getArrayAt(object, "spec", "finalizers").length > 0
 }

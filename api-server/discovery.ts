@@ -46,22 +46,22 @@ const subVerbs: Readonly<Record<string, readonly string[]>> = {
   token: ["create"],
 }
 
-function subKind(kind: ServedKind, name: string): GroupVersionKind {
+function getSubresourceKind(kind: ServedKind, name: string): GroupVersionKind {
   if (name === "scale") return ["autoscaling", "v1", "Scale"]
-  return otherKinds[`${kind.resource}/${name}`] ?? own(kind)
+  return otherKinds[`${kind.resource}/${name}`] ?? getOwnKind(kind)
 }
 
 /** Returns the group, version and kind. Built-in kinds omit the first two. */
-function own(kind: ServedKind): GroupVersionKind {
-  return kind.custom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
+function getOwnKind(kind: ServedKind): GroupVersionKind {
+  return kind.isCustom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }
 
-function subVerbsOf(name: string): readonly string[] {
+function getSubresourceVerbs(name: string): readonly string[] {
   return subVerbs[name] ?? ["get", "patch", "update"]
 }
 
 /** Returns the versions of each group, with the preferred one first. */
-function groups(registry: KindRegistry): Map<string, Map<string, ServedKind[]>> {
+function groupKinds(registry: KindRegistry): Map<string, Map<string, ServedKind[]>> {
   const result = new Map<string, Map<string, ServedKind[]>>()
   for (const kind of registry.kinds) {
     const versions = result.get(kind.group) ?? new Map<string, ServedKind[]>()
@@ -69,7 +69,7 @@ function groups(registry: KindRegistry): Map<string, Map<string, ServedKind[]>> 
     versions.set(kind.version, [...(versions.get(kind.version) ?? []), kind])
   }
   for (const [group, versions] of result) {
-    const sorted = [...versions].sort(([a], [b]) => priority(b) - priority(a))
+    const sorted = [...versions].sort(([a], [b]) => getVersionPriority(b) - getVersionPriority(a))
     for (const [, kinds] of sorted) kinds.sort((a, b) => (a.resource < b.resource ? -1 : 1))
     result.set(group, new Map(sorted))
   }
@@ -77,32 +77,32 @@ function groups(registry: KindRegistry): Map<string, Map<string, ServedKind[]>> 
 }
 
 /** Returns a sort key for the order v2, v1, v1beta2, v1beta1, v1alpha1. */
-function priority(version: string): number {
+function getVersionPriority(version: string): number {
   const [, major = "0", stage = "", minor = "0"] = /^v(\d+)(?:(alpha|beta)(\d+))?$/.exec(version) ?? []
   const weight = stage === "" ? 2 : stage === "beta" ? 1 : 0
   return weight * 1e6 + Number(major) * 1e3 + Number(minor)
 }
 
 /** Builds the aggregated discovery document (`apidiscovery.k8s.io/v2`). */
-export function buildAggregatedDiscovery(registry: KindRegistry, core: boolean): JsonObject {
-  const items = [...groups(registry)]
-    .filter(([group]) => (group === "") === core)
+export function buildAggregatedDiscovery(registry: KindRegistry, isCore: boolean): JsonObject {
+  const items = [...groupKinds(registry)]
+    .filter(([group]) => (group === "") === isCore)
     .map(([group, versions]) => ({
       metadata: group === "" ? {} : { name: group },
       versions: [...versions].map(([version, kinds]) => ({
         version,
-        resources: kinds.map(aggregatedResource),
+        resources: kinds.map(toAggregatedResource),
         freshness: "Current",
       })),
     }))
   return { kind: "APIGroupDiscoveryList", apiVersion: "apidiscovery.k8s.io/v2", metadata: {}, items }
 }
 
-function aggregatedResource(kind: ServedKind): JsonObject {
+function toAggregatedResource(kind: ServedKind): JsonObject {
   return omitUndefined({
     resource: kind.resource,
-    responseKind: responseKind(own(kind)),
-    scope: kind.namespaced ? "Namespaced" : "Cluster",
+    responseKind: toResponseKind(getOwnKind(kind)),
+    scope: kind.isNamespaced ? "Namespaced" : "Cluster",
     singularResource: kind.singular,
     verbs: kind.verbs,
     shortNames: kind.shortNames.length === 0 ? undefined : kind.shortNames,
@@ -112,43 +112,44 @@ function aggregatedResource(kind: ServedKind): JsonObject {
         ? undefined
         : kind.subresources.map((name) => ({
             subresource: name,
-            responseKind: responseKind(subKind(kind, name)),
-            verbs: subVerbsOf(name),
+            responseKind: toResponseKind(getSubresourceKind(kind, name)),
+            verbs: getSubresourceVerbs(name),
           })),
   })
 }
 
-function responseKind([group, version, kind]: GroupVersionKind): JsonObject {
+function toResponseKind([group, version, kind]: GroupVersionKind): JsonObject {
   return { group, version, kind }
 }
 
 /** Builds an unaggregated discovery document for older clients. Returns undefined for an unknown path. */
 export function buildLegacyDiscovery(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
   const [root, first, second] = path
-  const all = groups(registry)
+  const all = groupKinds(registry)
   if (root === "api" && path.length === 1) {
     return { kind: "APIVersions", versions: ["v1"], serverAddressByClientCIDRs: [] }
   }
-  if (root === "api" && first === "v1" && path.length === 2) return resourceList("", "v1", all.get("")?.get("v1") ?? [])
+  if (root === "api" && first === "v1" && path.length === 2)
+    return buildResourceList("", "v1", all.get("")?.get("v1") ?? [])
   if (root !== "apis") return undefined
   const named = [...all]
     .filter(([group]) => group !== "")
-    .map(([group, versions]) => groupOf(group, [...versions.keys()]))
+    .map(([group, versions]) => buildApiGroup(group, [...versions.keys()]))
   if (path.length === 1) return { kind: "APIGroupList", apiVersion: "v1", groups: named }
   const versions = first === undefined ? undefined : all.get(first)
   if (first === undefined || versions === undefined) return undefined
-  if (path.length === 2) return { kind: "APIGroup", apiVersion: "v1", ...groupOf(first, [...versions.keys()]) }
+  if (path.length === 2) return { kind: "APIGroup", apiVersion: "v1", ...buildApiGroup(first, [...versions.keys()]) }
   const kinds = second === undefined ? undefined : versions.get(second)
   if (second === undefined || kinds === undefined || path.length !== 3) return undefined
-  return { ...resourceList(first, second, kinds), apiVersion: "v1" }
+  return { ...buildResourceList(first, second, kinds), apiVersion: "v1" }
 }
 
-function groupOf(name: string, versions: readonly string[]): JsonObject {
+function buildApiGroup(name: string, versions: readonly string[]): JsonObject {
   const entries = versions.map((version) => ({ groupVersion: `${name}/${version}`, version }))
   return { name, versions: entries, preferredVersion: entries[0] }
 }
 
-function resourceList(group: string, version: string, kinds: readonly ServedKind[]): JsonObject {
+function buildResourceList(group: string, version: string, kinds: readonly ServedKind[]): JsonObject {
   return {
     kind: "APIResourceList",
     groupVersion: getApiVersion({ group, version }),
@@ -156,7 +157,7 @@ function resourceList(group: string, version: string, kinds: readonly ServedKind
       omitUndefined({
         name: kind.resource,
         singularName: kind.singular,
-        namespaced: kind.namespaced,
+        namespaced: kind.isNamespaced,
         kind: kind.kind,
         verbs: kind.verbs,
         shortNames: kind.shortNames.length === 0 ? undefined : kind.shortNames,
@@ -166,16 +167,16 @@ function resourceList(group: string, version: string, kinds: readonly ServedKind
           : undefined,
       }),
       ...kind.subresources.map((name) => {
-        const [subGroup, subVersion, subKindName] = subKind(kind, name)
-        const hasOwnGroup = subVersion !== "" && !kind.custom
+        const [subGroup, subVersion, subKindName] = getSubresourceKind(kind, name)
+        const hasOwnGroup = subVersion !== "" && !kind.isCustom
         return omitUndefined({
           name: `${kind.resource}/${name}`,
           singularName: "",
-          namespaced: kind.namespaced,
+          namespaced: kind.isNamespaced,
           group: hasOwnGroup ? subGroup : undefined,
           version: hasOwnGroup ? subVersion : undefined,
           kind: subKindName,
-          verbs: subVerbsOf(name),
+          verbs: getSubresourceVerbs(name),
         })
       }),
     ]),

@@ -35,7 +35,7 @@ export function serveNonResourcePath(
   }
   if (path === "/openapi/v3") {
     response.setHeader("content-type", "text/plain; charset=utf-8")
-    const index = registry.openApi(() => buildOpenApiIndex(registry))
+    const index = registry.getOpenApiIndex(() => buildOpenApiIndex(registry))
     respondJson(response, 200, index)
     return true
   }
@@ -46,8 +46,8 @@ export function serveNonResourcePath(
     respondJson(response, 200, document)
     return true
   }
-  const short = (parts[0] === "api" && parts.length <= 2) || (parts[0] === "apis" && parts.length <= 3)
-  if (!short) return false
+  const isDiscoveryPath = (parts[0] === "api" && parts.length <= 2) || (parts[0] === "apis" && parts.length <= 3)
+  if (!isDiscoveryPath) return false
   if (parts.length === 1 && (parts[0] === "api" || parts[0] === "apis")) {
     const wanted = negotiateFormat(request.headers.accept, true)
     if (wanted.as === "APIGroupDiscoveryList") {

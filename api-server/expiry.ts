@@ -18,9 +18,9 @@ export class EventExpiry {
     this.#limits = limits
   }
 
-  follow(event: StoreEvent): void {
+  observe(event: StoreEvent): void {
     if (event.key.storageKey !== EVENTS || event.type !== "ADDED") return
-    this.#note(event.key, event.object.metadata.uid)
+    this.#enqueue(event.key, event.object.metadata.uid)
     const now = this.#nowMs()
     let ended = 0
     for (const entry of this.#queue) {
@@ -35,11 +35,14 @@ export class EventExpiry {
   reindex(): void {
     this.#queue = []
     for (const { metadata } of this.#store.list(EVENTS)) {
-      this.#note({ storageKey: EVENTS, namespace: metadata.namespace ?? "", name: metadata.name ?? "" }, metadata.uid)
+      this.#enqueue(
+        { storageKey: EVENTS, namespace: metadata.namespace ?? "", name: metadata.name ?? "" },
+        metadata.uid,
+      )
     }
   }
 
-  #note(key: ObjectKey, uid: string | undefined): void {
+  #enqueue(key: ObjectKey, uid: string | undefined): void {
     this.#queue.push({ key, uid, untilMs: this.#nowMs() + this.#limits.seconds * 1000 })
   }
 }

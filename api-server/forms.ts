@@ -24,7 +24,7 @@ export function toServedVersion(kind: ServedKind, object: KubeObject): KubeObjec
  */
 export function toStorageVersion(kind: ServedKind, object: KubeObject, run: (working: KubeObject) => void): KubeObject {
   const encode = kind.rules.encode ?? ((same: KubeObject) => same)
-  if (kind.custom) {
+  if (kind.isCustom) {
     run(object)
     return encode(object)
   }
@@ -39,15 +39,15 @@ const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 export function refreshLastApplied(merged: KubeObject, applied: unknown): void {
   const { annotations } = merged.metadata
   if (annotations?.[LAST_APPLIED] === undefined) return
-  merged.metadata.annotations = { ...annotations, [LAST_APPLIED]: `${stringifyExactJson(sorted(applied))}\n` }
+  merged.metadata.annotations = { ...annotations, [LAST_APPLIED]: `${stringifyExactJson(sortKeys(applied))}\n` }
 }
 
 /** Sorts all keys, as Go's JSON encoder does. */
-function sorted(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(sorted)
+function sortKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sortKeys)
   if (!isObject(value)) return value
   const result: JsonObject = {}
-  for (const key of Object.keys(value).sort()) setField(result, key, sorted(getField(value, key)))
+  for (const key of Object.keys(value).sort()) setField(result, key, sortKeys(getField(value, key)))
   return result
 }
 
@@ -60,21 +60,23 @@ export function withManagedFields(object: KubeObject, managedFields: readonly Ma
   }
 }
 
-/** Increases `metadata.generation` in place if the desired state differs from that of `old`. */
+/** Increases `metadata.hasGeneration` in place if the desired state differs from that of `old`. */
 export function bumpGeneration(kind: ServedKind, object: KubeObject, old: KubeObject): void {
-  if (kind.rules.generation !== true) return
+  if (kind.rules.hasGeneration !== true) return
   const ignored = new Set(["metadata", "apiVersion", "kind"])
-  if (kind.rules.statusSubresource === true) ignored.add("status")
-  const body = (from: KubeObject) => Object.fromEntries(Object.entries(from).filter(([key]) => !ignored.has(key)))
-  if (!isJsonEqual(body(object), body(old))) object.metadata.generation = (old.metadata.generation ?? 0) + 1
+  if (kind.rules.hasStatusSubresource === true) ignored.add("status")
+  const pickDesiredState = (from: KubeObject) =>
+    Object.fromEntries(Object.entries(from).filter(([key]) => !ignored.has(key)))
+  if (!isJsonEqual(pickDesiredState(object), pickDesiredState(old)))
+    object.metadata.generation = (old.metadata.generation ?? 0) + 1
 }
 
 /** Returns true if the objects differ at most in the times of `managedFields`. Such a write is a no-op. */
 export function isNoOpUpdate(a: KubeObject, b: KubeObject): boolean {
-  const timeless = (object: KubeObject): KubeObject => {
+  const withoutTimes = (object: KubeObject): KubeObject => {
     const { managedFields, ...metadata } = object.metadata
     const entries = managedFields?.map((entry) => omit(entry, "time"))
     return { ...object, metadata: entries === undefined ? metadata : { ...metadata, managedFields: entries } }
   }
-  return isJsonEqual(timeless(a), timeless(b))
+  return isJsonEqual(withoutTimes(a), withoutTimes(b))
 }

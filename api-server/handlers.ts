@@ -27,7 +27,7 @@ export interface ResourceRequest {
   readonly query: URLSearchParams
   readonly mediaType: string
   readonly body: Buffer
-  readonly wanted: ResponseFormat
+  readonly format: ResponseFormat
 }
 
 export interface ResourceResponse {
@@ -47,19 +47,19 @@ export class ResourceHandlers {
     this.#nowMs = nowMs
   }
 
-  answer(call: ResourceRequest): ResourceResponse {
+  handle(call: ResourceRequest): ResourceResponse {
     const { kind, name, namespace, subresource } = call.target
     // Requests across all namespaces are read-only.
-    const reads = call.method === "GET" || call.method === "HEAD"
-    if (kind.namespaced && namespace === "" && !reads) throw methodNotAllowedError()
+    const isRead = call.method === "GET" || call.method === "HEAD"
+    if (kind.isNamespaced && namespace === "" && !isRead) throw methodNotAllowedError()
     if (subresource !== "" && call.method === "DELETE") throw methodNotAllowedError()
-    if (subresource === "scale") return this.#scale(call)
-    if (subresource === "token") return this.#token(call)
+    if (subresource === "scale") return this.#handleScale(call)
+    if (subresource === "token") return this.#handleToken(call)
     switch (call.method) {
       case "GET":
       case "HEAD":
         requireVerb(call, name === "" ? "list" : "get")
-        return name === "" ? this.#list(call) : this.#shown(call, 200, this.#resources.get(call.target))
+        return name === "" ? this.#list(call) : this.#respond(call, 200, this.#resources.get(call.target))
       case "POST":
         if (name !== "") throw methodNotAllowedError()
         requireVerb(call, "create")
@@ -67,16 +67,16 @@ export class ResourceHandlers {
       case "PUT": {
         if (name === "") throw methodNotAllowedError()
         requireVerb(call, "update")
-        const body = parseObject(call.body, call.mediaType, kind.kind, kind.custom)
-        return this.#written(
+        const body = parseObject(call.body, call.mediaType, kind.kind, kind.isCustom)
+        return this.#respondToWrite(
           call,
-          this.#resources.update(call.target, () => body as KubeObject, { replace: true }),
+          this.#resources.update(call.target, () => body as KubeObject, { isReplace: true }),
         )
       }
       case "PATCH":
         if (name === "") throw methodNotAllowedError()
         requireVerb(call, "patch")
-        return this.#written(call, this.#patch(call))
+        return this.#respondToWrite(call, this.#patch(call))
       case "DELETE":
         requireVerb(call, name === "" ? "deletecollection" : "delete")
         return name === "" ? this.#deleteCollection(call) : this.#delete(call)
@@ -86,40 +86,41 @@ export class ResourceHandlers {
   }
 
   /** Returns a function that renders watch events in the format that the client requested. */
-  show(call: ResourceRequest): (object: KubeObject, first: boolean) => JsonObject {
-    const { as, version } = call.wanted
+  createWatchRenderer(call: ResourceRequest): (object: KubeObject, isFirst: boolean) => JsonObject {
+    const { as, version } = call.format
     // An invalid query must fail before the watch starts.
-    includeIn(call.query)
+    parseIncludeObject(call.query)
     if (as === "object") return (object) => object
     if (as !== "Table") return (object) => toPartialObjectMetadata(object, version)
-    return (object, first) => this.#toTable(call, [object], { resourceVersion: object.metadata.resourceVersion }, first)
+    return (object, isFirst) =>
+      this.#toTable(call, [object], { resourceVersion: object.metadata.resourceVersion }, isFirst)
   }
 
   #create(call: ResourceRequest): ResourceResponse {
     const { kind } = call.target
-    const body = parseObject(call.body, call.mediaType, kind.kind, kind.custom)
+    const body = parseObject(call.body, call.mediaType, kind.kind, kind.isCustom)
     if (kind.verbs.length === 1) {
-      const answer = handleAuthReview(
+      const review = handleAuthReview(
         kind.resource,
         typeof body === "object" && body !== null ? (body as JsonObject) : {},
       )
-      if (answer === undefined) throw methodNotAllowedError()
-      return { code: 201, body: answer }
+      if (review === undefined) throw methodNotAllowedError()
+      return { code: 201, body: review }
     }
-    return this.#shown(call, 201, this.#resources.create(call.target, body))
+    return this.#respond(call, 201, this.#resources.create(call.target, body))
   }
 
-  #scale(call: ResourceRequest): ResourceResponse {
+  #handleScale(call: ResourceRequest): ResourceResponse {
     const target = { ...call.target, subresource: "" }
-    const answered = (object: KubeObject): ResourceResponse => ({ code: 200, body: toScale(object) })
-    if (call.method === "GET" || call.method === "HEAD") return answered(this.#resources.get(target))
-    const patches = call.method === "PATCH" && call.mediaType === "application/merge-patch+json"
-    if (!patches && call.method !== "PUT") throw methodNotAllowedError()
-    const change = patches ? parsePatch(call.body) : parseObject(call.body, call.mediaType, "Scale", false)
-    return answered(this.#resources.update(target, (old) => applyScale(old, change), { replace: false }).object)
+    const respond = (object: KubeObject): ResourceResponse => ({ code: 200, body: toScale(object) })
+    if (call.method === "GET" || call.method === "HEAD") return respond(this.#resources.get(target))
+    const isPatch = call.method === "PATCH" && call.mediaType === "application/merge-patch+json"
+    if (!isPatch && call.method !== "PUT") throw methodNotAllowedError()
+    const change = isPatch ? parsePatch(call.body) : parseObject(call.body, call.mediaType, "Scale", false)
+    return respond(this.#resources.update(target, (old) => applyScale(old, change), { isReplace: false }).object)
   }
 
-  #token(call: ResourceRequest): ResourceResponse {
+  #handleToken(call: ResourceRequest): ResourceResponse {
     if (call.method !== "POST") throw methodNotAllowedError()
     const request = parseObject(call.body, call.mediaType, "TokenRequest", false)
     const account = this.#resources.get({ ...call.target, subresource: "" })
@@ -131,22 +132,22 @@ export class ResourceHandlers {
     const { kind } = target
     if (call.query.has("force") && call.mediaType !== "application/apply-patch+yaml")
       throw invalidOptionsError("PatchOptions", [forbiddenField("force", "may not be specified for non-apply patch")])
-    const change = (patch: (object: KubeObject, by: unknown) => unknown): ObjectWriteResult => {
-      const by = parsePatch(call.body)
-      return this.#resources.update(target, (old) => patch(old, by) as KubeObject, { replace: false })
+    const change = (patch: (object: KubeObject, body: unknown) => unknown): ObjectWriteResult => {
+      const body = parsePatch(call.body)
+      return this.#resources.update(target, (old) => patch(old, body) as KubeObject, { isReplace: false })
     }
     switch (call.mediaType) {
       case "application/merge-patch+json":
-        return change((old, by) => {
-          if (!isObject(by)) throw badRequestError("error decoding patch: the patch is not an object")
-          return applyMergePatch(old, by)
+        return change((old, body) => {
+          if (!isObject(body)) throw badRequestError("error decoding patch: the patch is not an object")
+          return applyMergePatch(old, body)
         })
       case "application/json-patch+json":
         return change(applyJsonPatch)
       case "application/apply-patch+yaml":
         return this.#resources.apply(target, parseYamlText(call.body), call.query.get("force") === "true")
       case "application/strategic-merge-patch+json":
-        if (!kind.custom) return change((old, by) => applyStrategicMergePatch(kind.schema, old, by))
+        if (!kind.isCustom) return change((old, body) => applyStrategicMergePatch(kind.schema, old, body))
         break
       default:
         break
@@ -154,7 +155,7 @@ export class ResourceHandlers {
     throw unsupportedMediaTypeError([
       "application/json-patch+json",
       "application/merge-patch+json",
-      ...(kind.custom ? [] : ["application/strategic-merge-patch+json"]),
+      ...(kind.isCustom ? [] : ["application/strategic-merge-patch+json"]),
       "application/apply-patch+yaml",
     ])
   }
@@ -162,7 +163,7 @@ export class ResourceHandlers {
   #list(call: ResourceRequest): ResourceResponse {
     const { kind, namespace } = call.target
     const result = listObjects(this.#store, kind, namespace, call.query)
-    const { as, version } = call.wanted
+    const { as, version } = call.format
     if (as === "Table") {
       const { continue: next, ...rest } = result.metadata
       const metadata = next === "" || next === undefined ? rest : result.metadata
@@ -179,10 +180,10 @@ export class ResourceHandlers {
   #delete(call: ResourceRequest): ResourceResponse {
     const { target } = call
     const { kind } = target
-    const options = deleteOptions(call)
-    const dryRun = target.dryRun || options.dryRun
-    const { object, isRemoved } = this.#resources.delete({ ...target, dryRun }, options)
-    if (!isRemoved || kind.rules.deleteReturnsObject === true) return this.#shown(call, 200, object)
+    const options = parseDeleteOptions(call)
+    const isDryRun = target.isDryRun || options.isDryRun
+    const { object, isRemoved } = this.#resources.delete({ ...target, isDryRun }, options)
+    if (!isRemoved || kind.rules.shouldReturnDeletedObject === true) return this.#respond(call, 200, object)
     const details = buildStatusDetails(kind, target.name, { uid: object.metadata.uid })
     return { code: 200, body: { kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", details } }
   }
@@ -190,32 +191,32 @@ export class ResourceHandlers {
   #deleteCollection(call: ResourceRequest): ResourceResponse {
     const { target } = call
     const { kind, namespace } = target
-    const options = deleteOptions(call)
+    const options = parseDeleteOptions(call)
     const result = listObjects(this.#store, kind, namespace, call.query)
     for (const { metadata } of result.items) {
-      const one = { ...target, namespace: metadata.namespace ?? "", name: metadata.name ?? "" }
+      const item = { ...target, namespace: metadata.namespace ?? "", name: metadata.name ?? "" }
       // An earlier deletion may have cascaded to this object.
-      if (this.#store.get(toStoreKey(one)) !== undefined)
-        this.#resources.delete({ ...one, dryRun: target.dryRun || options.dryRun }, {})
+      if (this.#store.get(toStoreKey(item)) !== undefined)
+        this.#resources.delete({ ...item, isDryRun: target.isDryRun || options.isDryRun }, {})
     }
     return { code: 200, body: buildListBody(kind, result) }
   }
 
-  #written(call: ResourceRequest, written: ObjectWriteResult): ResourceResponse {
-    return this.#shown(call, written.created ? 201 : 200, written.object)
+  #respondToWrite(call: ResourceRequest, written: ObjectWriteResult): ResourceResponse {
+    return this.#respond(call, written.isCreated ? 201 : 200, written.object)
   }
 
-  #shown(call: ResourceRequest, code: number, object: KubeObject): ResourceResponse {
-    const { as, version } = call.wanted
+  #respond(call: ResourceRequest, code: number, object: KubeObject): ResourceResponse {
+    const { as, version } = call.format
     const { resourceVersion } = object.metadata
     if (as === "Table") return { code, body: this.#toTable(call, [object], { resourceVersion }) }
     return { code, body: as === "PartialObjectMetadata" ? toPartialObjectMetadata(object, version) : object }
   }
 
-  #toTable(call: ResourceRequest, rows: readonly KubeObject[], metadata: JsonObject, columns = true): JsonObject {
-    const { version } = call.wanted
-    const include = includeIn(call.query)
-    return buildTableResponse(call.target.kind, rows, { metadata, version, include, nowMs: this.#nowMs(), columns })
+  #toTable(call: ResourceRequest, rows: readonly KubeObject[], metadata: JsonObject, hasColumns = true): JsonObject {
+    const { version } = call.format
+    const include = parseIncludeObject(call.query)
+    return buildTableResponse(call.target.kind, rows, { metadata, version, include, nowMs: this.#nowMs(), hasColumns })
   }
 }
 
@@ -223,15 +224,15 @@ function requireVerb(call: ResourceRequest, verb: string): void {
   if (!call.target.kind.verbs.includes(verb)) throw methodNotAllowedError()
 }
 
-function includeIn(query: URLSearchParams): IncludeObject {
+function parseIncludeObject(query: URLSearchParams): IncludeObject {
   const text = query.get("includeObject") ?? ""
   if (text === "" || text === "Metadata") return "Metadata"
   if (text === "None" || text === "Object") return text
   throw badRequestError(`unrecognized includeObject value: ${JSON.stringify(text)}`)
 }
 
-function deleteOptions(call: ResourceRequest): DeleteOptions & { readonly dryRun: boolean } {
-  if (call.body.length === 0) return { dryRun: false }
+function parseDeleteOptions(call: ResourceRequest): DeleteOptions & { readonly isDryRun: boolean } {
+  if (call.body.length === 0) return { isDryRun: false }
   const body = parseObject(call.body, call.mediaType, "DeleteOptions", false)
   const uid = getStringAt(body, "preconditions", "uid")
   const resourceVersion = getStringAt(body, "preconditions", "resourceVersion")
@@ -239,6 +240,6 @@ function deleteOptions(call: ResourceRequest): DeleteOptions & { readonly dryRun
   return omitUndefined({
     uid: uid || undefined,
     resourceVersion: resourceVersion || undefined,
-    dryRun: Array.isArray(dryRun) && dryRun.includes("All"),
+    isDryRun: Array.isArray(dryRun) && dryRun.includes("All"),
   })
 }

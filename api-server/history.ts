@@ -14,7 +14,7 @@ export class WatchHistory {
   readonly #limit: number
   readonly #listeners = new Set<(event: StoreEvent) => void>()
   readonly #undelivered: StoreEvent[] = []
-  #delivering = false
+  #isDelivering = false
   #events: StoreEvent[] = []
   /** The last compacted revision. Events up to and including it are no longer available. */
   #compacted = 0
@@ -37,20 +37,20 @@ export class WatchHistory {
 
   /** Delivers events in order. Events that a listener causes are queued behind the current one. */
   #deliver(): void {
-    if (this.#delivering) return
-    this.#delivering = true
+    if (this.#isDelivering) return
+    this.#isDelivering = true
     try {
       for (let event = this.#undelivered.shift(); event !== undefined; event = this.#undelivered.shift()) {
         for (const listener of this.#listeners) listener(event)
       }
     } finally {
-      this.#delivering = false
+      this.#isDelivering = false
     }
   }
 
   /** Returns the events after `revision`, or undefined if some were compacted. */
-  since(revision: number): readonly StoreEvent[] | undefined {
-    if (revision < this.#oldest()) return undefined
+  listSince(revision: number): readonly StoreEvent[] | undefined {
+    if (revision < this.#getOldestRevision()) return undefined
     let low = 0
     let high = this.#events.length
     while (low < high) {
@@ -73,7 +73,7 @@ export class WatchHistory {
   }
 
   /** Returns the oldest revision at which a watch can start. */
-  #oldest(): number {
+  #getOldestRevision(): number {
     const surplus = this.#events.length - this.#limit
     return surplus <= 0 ? this.#compacted : (this.#events[surplus - 1]?.revision ?? this.#compacted)
   }

@@ -97,21 +97,21 @@ export class ApiListener {
     if (failure === "internal-error") throw new ApiError(500, "InternalError", "Internal error occurred: injected")
     if (serveNonResourcePath(this.#options.registry, request, response, path, parts, query)) return
     if (parts[0] !== "api" && parts[0] !== "apis") throw new PageNotFoundError()
-    await this.#resource(request, response, method, parts, query, failure === "lost-answer")
+    await this.#serveResource(request, response, method, parts, query, failure === "lost-response")
   }
 
-  async #resource(
+  async #serveResource(
     request: IncomingMessage,
     response: ServerResponse,
     method: string,
     parts: readonly string[],
     query: URLSearchParams,
-    loseAnswer: boolean,
+    shouldLoseResponse: boolean,
   ): Promise<void> {
     const { registry, handlers } = this.#options
     const found = resolveResourcePath(registry, parts)
-    const watching = method === "GET" && found.name === "" && isWatch(query)
-    const wanted = negotiateFormat(request.headers.accept)
+    const isWatchRequest = method === "GET" && found.name === "" && isWatch(query)
+    const format = negotiateFormat(request.headers.accept)
     const warnings: string[] = []
     const { kind } = found
     if (kind.deprecationWarning !== undefined) warnings.push(kind.deprecationWarning)
@@ -120,41 +120,41 @@ export class ApiListener {
       method,
       target: {
         ...found,
-        manager: managerOf(request, query, mediaType),
-        dryRun: dryRunIn(method, query),
-        fieldValidation: fieldValidationIn(query),
+        manager: getFieldManager(request, query, mediaType),
+        isDryRun: parseDryRun(method, query),
+        fieldValidation: parseFieldValidation(query),
         warnings,
       },
       query,
       mediaType,
       body: method === "GET" || method === "HEAD" ? Buffer.alloc(0) : await readBody(request),
-      wanted,
+      format,
     }
-    if (watching) {
+    if (isWatchRequest) {
       if (!kind.verbs.includes("watch")) throw new PageNotFoundError()
       addWarningHeaders(response, warnings)
       this.#watch(call, response)
       return
     }
-    const answer = handlers.answer(call)
-    if (loseAnswer) {
+    const result = handlers.handle(call)
+    if (shouldLoseResponse) {
       request.socket.resetAndDestroy()
       return
     }
     addWarningHeaders(response, warnings)
-    if (wanted.yaml) {
+    if (format.isYaml) {
       response.setHeader("content-type", "application/yaml")
-      respondText(response, answer.code, yamlText(answer.body))
-    } else respondJson(response, answer.code, answer.body)
+      respondText(response, result.code, yamlText(result.body))
+    } else respondJson(response, result.code, result.body)
   }
 
   #watch(call: ResourceRequest, response: ServerResponse): void {
     const { store, handlers, bookmarkIntervalMs, watchBufferBytes, maxWatches } = this.#options
     if (this.#watches.size >= maxWatches) throw tooManyRequestsError()
     let stop: () => void = () => undefined
-    let ended = false
+    let hasEnded = false
     const end = () => {
-      ended = true
+      hasEnded = true
       stop()
       this.#watches.delete(end)
       response.end()
@@ -166,7 +166,7 @@ export class ApiListener {
     }
     const sink = {
       send: (event: { readonly type: string; readonly object: JsonObject }) => {
-        if (ended) return
+        if (hasEnded) return
         if (response.writableLength > watchBufferBytes) {
           this.counts.slowWatchersClosed++
           end()
@@ -186,7 +186,7 @@ export class ApiListener {
         kind: call.target.kind,
         namespace: call.target.namespace,
         query: call.query,
-        show: handlers.show(call),
+        render: handlers.createWatchRenderer(call),
         bookmarkIntervalMs,
         sink,
       })
@@ -195,7 +195,7 @@ export class ApiListener {
       response.off("close", end)
       throw error
     }
-    if (ended) stop()
+    if (hasEnded) stop()
     else open()
   }
 }
@@ -213,27 +213,27 @@ function parseUrl(text: string): { path: string; parts: readonly string[]; query
   }
 }
 
-function managerOf(request: IncomingMessage, query: URLSearchParams, type: string): string {
+function getFieldManager(request: IncomingMessage, query: URLSearchParams, type: string): string {
   const requested = query.get("fieldManager") ?? ""
   if (requested !== "" || type === "application/apply-patch+yaml") return requested
   return (request.headers["user-agent"] ?? "unknown").split("/")[0]?.slice(0, 128) || "unknown"
 }
 
-const optionsOf: Readonly<Record<string, string>> = {
+const optionsByMethod: Readonly<Record<string, string>> = {
   POST: "CreateOptions",
   PUT: "UpdateOptions",
   PATCH: "PatchOptions",
   DELETE: "DeleteOptions",
 }
 
-function dryRunIn(method: string, query: URLSearchParams): boolean {
+function parseDryRun(method: string, query: URLSearchParams): boolean {
   const requested = query.getAll("dryRun").filter((value) => value !== "")
-  if (requested.some((value) => value !== "All") && Object.hasOwn(optionsOf, method))
-    throw invalidOptionsError(optionsOf[method] ?? "", [unsupportedValue("dryRun", requested, ["All"])])
+  if (requested.some((value) => value !== "All") && Object.hasOwn(optionsByMethod, method))
+    throw invalidOptionsError(optionsByMethod[method] ?? "", [unsupportedValue("dryRun", requested, ["All"])])
   return requested.length > 0
 }
 
-function fieldValidationIn(query: URLSearchParams): "Strict" | "Warn" | "Ignore" {
+function parseFieldValidation(query: URLSearchParams): "Strict" | "Warn" | "Ignore" {
   const text = query.get("fieldValidation") ?? ""
   if (text === "") return "Warn"
   if (text === "Strict" || text === "Warn" || text === "Ignore") return text

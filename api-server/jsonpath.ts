@@ -21,11 +21,11 @@ export function evaluateJsonPath(expression: string, root: unknown): unknown[] {
 
 function follow(steps: readonly Step[], root: unknown): unknown[] {
   let found: unknown[] = [root]
-  for (const step of steps) found = found.flatMap((value) => take(step, value))
+  for (const step of steps) found = found.flatMap((value) => applyStep(step, value))
   return found.filter((value) => value !== undefined && value !== null)
 }
 
-function take(step: Step, value: unknown): unknown[] {
+function applyStep(step: Step, value: unknown): unknown[] {
   switch (step.kind) {
     case "field":
       return isObject(value) ? [getField(value, step.name)] : []
@@ -35,17 +35,17 @@ function take(step: Step, value: unknown): unknown[] {
       if (Array.isArray(value)) return value
       return isObject(value) ? Object.values(value) : []
     case "where":
-      return Array.isArray(value) ? value.filter((item) => holds(step, item)) : []
+      return Array.isArray(value) ? value.filter((item) => matchesFilter(step, item)) : []
     default:
       return step satisfies never
   }
 }
 
-function holds(step: Extract<Step, { kind: "where" }>, item: unknown): boolean {
+function matchesFilter(step: Extract<Step, { kind: "where" }>, item: unknown): boolean {
   const found = follow(step.path, item)
   if (step.operator === "") return found.length > 0
-  const same = found.some((value) => value === step.value)
-  return step.operator === "!=" ? !same : same
+  const isEqual = found.some((value) => value === step.value)
+  return step.operator === "!=" ? !isEqual : isEqual
 }
 
 function parse(expression: string): readonly Step[] | undefined {
@@ -67,13 +67,13 @@ function parse(expression: string): readonly Step[] | undefined {
     else if (filterPath !== undefined) {
       const path = parse(filterPath)
       if (path === undefined) return undefined
-      steps.push({ kind: "where", path, operator: operator ?? "", value: literal(value ?? "") })
+      steps.push({ kind: "where", path, operator: operator ?? "", value: parseLiteral(value ?? "") })
     } else steps.push({ kind: "field", name: single ?? double ?? "" })
   }
   return steps
 }
 
-function literal(text: string): unknown {
+function parseLiteral(text: string): unknown {
   const quoted = /^(["'])(.*)\1$/s.exec(text.trim())
   if (quoted !== null) return quoted[2]
   if (text === "true" || text === "false") return text === "true"

@@ -39,10 +39,10 @@ export function parseResourceVersion(query: URLSearchParams): number | undefined
  */
 export function listObjects(store: Store, kind: ServedKind, namespace: string, query: URLSearchParams): ListResult {
   const matches = parseSelectors(kind, query)
-  const selective = (query.get("labelSelector") ?? "") !== "" || (query.get("fieldSelector") ?? "") !== ""
-  const limit = limitIn(query)
+  const hasSelector = (query.get("labelSelector") ?? "") !== "" || (query.get("fieldSelector") ?? "") !== ""
+  const limit = parseLimit(query)
   const token = query.get("continue") ?? ""
-  const page = token === "" ? { revision: exactVersion(store, query), after: "" } : decodeToken(token)
+  const page = token === "" ? { revision: parseExactVersion(store, query), after: "" } : decodeToken(token)
   const revision = page.revision ?? store.revision
   const all =
     page.revision === undefined
@@ -66,19 +66,19 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
     items: items.map((object) => toServedVersion(kind, object)),
     metadata: omitUndefined({
       resourceVersion: String(revision),
-      continue: next !== "" || kind.custom ? next : undefined,
-      remainingItemCount: next !== "" && !selective ? more : undefined,
+      continue: next !== "" || kind.isCustom ? next : undefined,
+      remainingItemCount: next !== "" && !hasSelector ? more : undefined,
     }),
   }
 }
 
 /** Builds a list response. Items of built-in kinds omit `apiVersion` and `kind`. */
 export function buildListBody(kind: ServedKind, result: ListResult): JsonObject {
-  const items = kind.custom ? result.items : result.items.map((object) => omit(object, "apiVersion", "kind"))
+  const items = kind.isCustom ? result.items : result.items.map((object) => omit(object, "apiVersion", "kind"))
   return { kind: kind.listKind, apiVersion: getApiVersion(kind), metadata: result.metadata, items }
 }
 
-function limitIn(query: URLSearchParams): number {
+function parseLimit(query: URLSearchParams): number {
   const text = query.get("limit") ?? ""
   if (text === "") return 0
   if (!/^\d{1,9}$/.test(text))
@@ -87,7 +87,7 @@ function limitIn(query: URLSearchParams): number {
 }
 
 /** Returns the exact revision that the request selects, or undefined for the current one. */
-function exactVersion(store: Store, query: URLSearchParams): number | undefined {
+function parseExactVersion(store: Store, query: URLSearchParams): number | undefined {
   const version = parseResourceVersion(query)
   if (version === undefined && query.has("resourceVersionMatch")) {
     const text = "resourceVersionMatch is forbidden unless resourceVersion is provided"

@@ -16,7 +16,7 @@ const MAX_ANNOTATION_BYTES = 256 * 1024
  */
 export function decodeMetadata(object: KubeObject): Metadata {
   const raw: unknown = object.metadata ?? {}
-  const error = findTypeError(metadataSchema, raw, "ObjectMeta") ?? (isObject(raw) ? nullEntry(raw) : undefined)
+  const error = findTypeError(metadataSchema, raw, "ObjectMeta") ?? (isObject(raw) ? findNullEntry(raw) : undefined)
   if (error !== undefined || !isObject(raw))
     throw undecodableError({ kind: object.kind, version: object.apiVersion }, `${error}`)
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(metadataSchema.properties ?? {}, key))
@@ -28,7 +28,7 @@ export function decodeMetadata(object: KubeObject): Metadata {
   return metadata
 }
 
-function nullEntry(metadata: Record<string, unknown>): string | undefined {
+function findNullEntry(metadata: Record<string, unknown>): string | undefined {
   for (const field of ["finalizers", "ownerReferences", "managedFields"]) {
     const list = metadata[field]
     if (Array.isArray(list) && list.some((item) => item === null)) return `null in metadata.${field}`

@@ -24,15 +24,15 @@ const forms = {
   },
 } as const
 
-/** Returns the error for an invalid name, or undefined. A `prefix` may end in `-`. */
-export function validateObjectName(form: KindRules["names"], name: string, prefix: boolean): string | undefined {
+/** Returns the error for an invalid name, or undefined. A `isPrefix` may end in `-`. */
+export function validateObjectName(form: KindRules["names"], name: string, isPrefix: boolean): string | undefined {
   if (form === "path") {
     if (name === "." || name === "..") return `may not be '${name}'`
     const bad = ["/", "%"].filter((letter) => name.includes(letter))
     return bad.length === 0 ? undefined : `may not contain '${bad[0]}'`
   }
   const { pattern, max, message } = forms[form ?? "subdomain"]
-  const whole = prefix && name.endsWith("-") ? `${name.slice(0, -1)}a` : name
+  const whole = isPrefix && name.endsWith("-") ? `${name.slice(0, -1)}a` : name
   if (whole.length > max) return `must be no more than ${max} characters`
   return pattern.test(whole) ? undefined : message
 }

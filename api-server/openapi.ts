@@ -37,26 +37,26 @@ export function buildOpenApiDocument(registry: KindRegistry, path: readonly stri
   return {
     openapi: "3.0.0",
     info: openApiInfo,
-    paths: Object.fromEntries(kinds.flatMap(operations)),
-    components: { schemas: Object.fromEntries(kinds.map((kind) => [nameOf(kind), schemaOf(kind)])) },
+    paths: Object.fromEntries(kinds.flatMap(buildOperations)),
+    components: { schemas: Object.fromEntries(kinds.map((kind) => [getSchemaName(kind), buildSchema(kind)])) },
   }
 }
 
 /** Returns a schema name, such as `io.metallb.v1beta1.IPAddressPool`. */
-function nameOf(kind: ServedKind): string {
+function getSchemaName(kind: ServedKind): string {
   const group = kind.group === "" ? "io.k8s.api.core" : kind.group.split(".").reverse().join(".")
   return `${group}.${kind.version}.${kind.kind}`
 }
 
-function gvk(kind: ServedKind): JsonObject {
+function toGroupVersionKind(kind: ServedKind): JsonObject {
   return { group: kind.group, version: kind.version, kind: kind.kind }
 }
 
-function operations(kind: ServedKind): [string, JsonObject][] {
-  const base = `/${getVersionPath(kind)}${kind.namespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
-  const query = (name: string) => ({ name, in: "query", schema: { type: "string", uniqueItems: true } })
-  const parameters = ["dryRun", "fieldManager", "fieldValidation"].map(query)
-  const reference = { $ref: `#/components/schemas/${nameOf(kind)}` }
+function buildOperations(kind: ServedKind): [string, JsonObject][] {
+  const base = `/${getVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
+  const toQueryParameter = (name: string) => ({ name, in: "query", schema: { type: "string", uniqueItems: true } })
+  const parameters = ["dryRun", "fieldManager", "fieldValidation"].map(toQueryParameter)
+  const reference = { $ref: `#/components/schemas/${getSchemaName(kind)}` }
   const responses = { 200: { description: "OK", content: { "application/json": { schema: reference } } } }
   const write = (action: string, types: readonly string[]) => ({
     operationId: `${action}${kind.kind}`,
@@ -64,9 +64,13 @@ function operations(kind: ServedKind): [string, JsonObject][] {
     requestBody: { content: Object.fromEntries(types.map((type) => [type, { schema: reference }])) },
     responses,
     "x-kubernetes-action": action,
-    "x-kubernetes-group-version-kind": gvk(kind),
+    "x-kubernetes-group-version-kind": toGroupVersionKind(kind),
   })
-  const read = { operationId: `read${kind.kind}`, responses, "x-kubernetes-group-version-kind": gvk(kind) }
+  const read = {
+    operationId: `read${kind.kind}`,
+    responses,
+    "x-kubernetes-group-version-kind": toGroupVersionKind(kind),
+  }
   const patches = ["application/apply-patch+yaml", "application/json-patch+json", "application/merge-patch+json"]
   return [
     [base, { post: write("post", ["application/json"]) }],
@@ -74,12 +78,12 @@ function operations(kind: ServedKind): [string, JsonObject][] {
   ]
 }
 
-function schemaOf(kind: ServedKind): JsonObject {
-  const shown = kind.schema ?? openSchema
+function buildSchema(kind: ServedKind): JsonObject {
+  const schema = kind.schema ?? openSchema
   return {
-    ...published(shown),
-    description: shown.description ?? `${kind.kind} of ${getApiVersion(kind)}.`,
-    "x-kubernetes-group-version-kind": [gvk(kind)],
+    ...withoutPatchExtensions(schema),
+    description: schema.description ?? `${kind.kind} of ${getApiVersion(kind)}.`,
+    "x-kubernetes-group-version-kind": [toGroupVersionKind(kind)],
   }
 }
 
@@ -95,7 +99,7 @@ const openSchema: OpenApiSchema = {
 }
 
 /** Returns the schema without its patch extensions. */
-function published(schema: OpenApiSchema): JsonObject {
+function withoutPatchExtensions(schema: OpenApiSchema): JsonObject {
   const {
     properties,
     items,
@@ -107,9 +111,10 @@ function published(schema: OpenApiSchema): JsonObject {
   return omitUndefined({
     ...rest,
     properties:
-      properties && Object.fromEntries(Object.entries(properties).map(([key, below]) => [key, published(below)])),
-    items: items && published(items),
+      properties &&
+      Object.fromEntries(Object.entries(properties).map(([key, below]) => [key, withoutPatchExtensions(below)])),
+    items: items && withoutPatchExtensions(items),
     additionalProperties:
-      typeof additionalProperties === "object" ? published(additionalProperties) : additionalProperties,
+      typeof additionalProperties === "object" ? withoutPatchExtensions(additionalProperties) : additionalProperties,
   })
 }

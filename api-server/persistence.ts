@@ -35,7 +35,7 @@ export class StorePersistence {
     return true
   }
 
-  changed(): void {
+  scheduleSave(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined
       this.#write()

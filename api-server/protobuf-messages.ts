@@ -7,7 +7,7 @@ export interface ProtobufField {
   readonly type: string
   readonly isRepeated: boolean
   /** True if the field is omitted from JSON when it is empty. */
-  readonly optional: boolean
+  readonly isOptional: boolean
 }
 export type ProtobufMessage = ReadonlyMap<number, ProtobufField>
 
@@ -17,15 +17,15 @@ interface Messages {
   readonly fields: ReadonlyMap<string, ProtobufMessage>
 }
 
-let read: Messages | undefined
+let cached: Messages | undefined
 
 /**
  * Returns the protobuf field numbers of the built-in kinds. `protobuf-messages.txt` was generated from Kubernetes' Go
  * types.
  */
 export function loadProtobufMessages(): Messages {
-  read ??= parse(readFileSync(new URL("./protobuf-messages.txt", import.meta.url), "utf8"))
-  return read
+  cached ??= parse(readFileSync(new URL("./protobuf-messages.txt", import.meta.url), "utf8"))
+  return cached
 }
 
 function parse(text: string): Messages {
@@ -40,13 +40,13 @@ function parse(text: string): Messages {
     fields: new Map(
       messages.split("\n").map((line) => {
         const [name = "", fields = ""] = line.split(": ")
-        return [name, new Map(fields === "" ? [] : fields.split(", ").map(fieldOf))]
+        return [name, new Map(fields === "" ? [] : fields.split(", ").map(parseField))]
       }),
     ),
   }
 }
 
-function fieldOf(text: string): [number, ProtobufField] {
+function parseField(text: string): [number, ProtobufField] {
   const [number, name = "", type = ""] = text.split(" ")
   return [
     Number(number),
@@ -54,7 +54,7 @@ function fieldOf(text: string): [number, ProtobufField] {
       name: name === "." ? "" : name.replace("?", ""),
       type: type.startsWith("map:") ? type : type.replace("*", ""),
       isRepeated: type.endsWith("*") && !type.startsWith("map:"),
-      optional: name.endsWith("?"),
+      isOptional: name.endsWith("?"),
     },
   ]
 }

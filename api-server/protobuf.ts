@@ -15,8 +15,8 @@ export function decodeProtobuf(bytes: Buffer): JsonObject {
   if (!bytes.subarray(0, 4).equals(MAGIC)) throw badRequestError("the body is not in Kubernetes' protobuf encoding")
   const envelope = readFields(bytes.subarray(4))
   const typeMeta = readFields(envelope.get(1))
-  const apiVersion = textOf(typeMeta.get(1))
-  const kind = textOf(typeMeta.get(2))
+  const apiVersion = decodeText(typeMeta.get(1))
+  const kind = decodeText(typeMeta.get(2))
   const { kinds, fields } = loadProtobufMessages()
   // Clients send DeleteOptions with varying API versions.
   const name = kind === "DeleteOptions" ? "meta/v1.DeleteOptions" : (kinds.get(`${apiVersion} ${kind}`) ?? "")
@@ -29,36 +29,36 @@ export function decodeProtobuf(bytes: Buffer): JsonObject {
 type WireValue = bigint | Uint8Array | undefined
 
 /** Yields the fields of a message. A value that is not a message has none. */
-function* fieldsOf(bytes: WireValue): Generator<{ readonly number: number; readonly value: bigint | Uint8Array }> {
+function* iterateFields(bytes: WireValue): Generator<{ readonly number: number; readonly value: bigint | Uint8Array }> {
   if (!(bytes instanceof Uint8Array)) return
   let position = 0
-  const varint = (): bigint => {
+  const readVarint = (): bigint => {
     let result = 0n
     for (let shift = 0n; shift < 70n; shift += 7n) {
       const byte = bytes[position++]
-      if (byte === undefined) throw truncated()
+      if (byte === undefined) throw createTruncationError()
       result |= BigInt(byte & 0x7f) << shift
       if (byte < 0x80) return BigInt.asIntN(64, result)
     }
     throw badRequestError("protobuf: a number is too long")
   }
   const take = (length: number): Uint8Array => {
-    if (length < 0 || position + length > bytes.length) throw truncated()
+    if (length < 0 || position + length > bytes.length) throw createTruncationError()
     position += length
     return bytes.subarray(position - length, position)
   }
   while (position < bytes.length) {
-    const tag = Number(varint())
+    const tag = Number(readVarint())
     const number = Math.floor(tag / 8)
     switch (tag & 7) {
       case 0:
-        yield { number, value: varint() }
+        yield { number, value: readVarint() }
         break
       case 1:
         yield { number, value: take(8) }
         break
       case 2:
-        yield { number, value: take(Number(varint())) }
+        yield { number, value: take(Number(readVarint())) }
         break
       case 5:
         yield { number, value: take(4) }
@@ -69,25 +69,26 @@ function* fieldsOf(bytes: WireValue): Generator<{ readonly number: number; reado
   }
 }
 
-function truncated(): Error {
+function createTruncationError(): Error {
   return badRequestError("protobuf: unexpected end of the message")
 }
 
 /** Returns the last value of each field, by field number. */
 const readFields = (bytes: WireValue): ReadonlyMap<number, WireValue> =>
-  new Map(fieldsOf(bytes).map(({ number, value }) => [number, value]))
+  new Map(iterateFields(bytes).map(({ number, value }) => [number, value]))
 
-const textOf = (bytes: WireValue): string => (bytes instanceof Uint8Array ? Buffer.from(bytes).toString("utf8") : "")
+const decodeText = (bytes: WireValue): string =>
+  bytes instanceof Uint8Array ? Buffer.from(bytes).toString("utf8") : ""
 
 function decodeMessage(message: ProtobufMessage, bytes: WireValue, depth: number): JsonObject {
   if (depth > 20) throw badRequestError("protobuf: messages are nested too deep")
   const result: JsonObject = {}
-  for (const { number, value } of fieldsOf(bytes)) {
+  for (const { number, value } of iterateFields(bytes)) {
     const field = message.get(number)
     if (field === undefined) continue
-    const { name, type, isRepeated, optional } = field
+    const { name, type, isRepeated, isOptional } = field
     if (type.startsWith("map:")) {
-      const entry = mapEntry(type.slice("map:".length), value, depth)
+      const entry = decodeMapEntry(type.slice("map:".length), value, depth)
       const map = (result[name] ??= {}) as JsonObject
       setField(map, entry.key, entry.value)
       continue
@@ -95,42 +96,42 @@ function decodeMessage(message: ProtobufMessage, bytes: WireValue, depth: number
     const decoded = decodeValue(type, value, depth)
     if (isRepeated) result[name] = [...((result[name] as unknown[] | undefined) ?? []), decoded]
     else if (name === "") Object.assign(result, decoded)
-    else if (!(optional && (decoded === "" || decoded === 0 || decoded === false))) setField(result, name, decoded)
+    else if (!(isOptional && (decoded === "" || decoded === 0 || decoded === false))) setField(result, name, decoded)
   }
   return result
 }
 
-function mapEntry(type: string, bytes: bigint | Uint8Array, depth: number): { key: string; value: unknown } {
+function decodeMapEntry(type: string, bytes: bigint | Uint8Array, depth: number): { key: string; value: unknown } {
   const fields = readFields(bytes)
-  const key = textOf(fields.get(1))
+  const key = decodeText(fields.get(1))
   const value = fields.get(2)
   if (value === undefined) return { key, value: "" }
-  return { key, value: type.endsWith("*") ? itemsOf(value) : decodeValue(type, value, depth) }
+  return { key, value: type.endsWith("*") ? decodeStringList(value) : decodeValue(type, value, depth) }
 }
 
 /** Decodes a string list in a map value, which is wrapped in a message. */
-const itemsOf = (bytes: bigint | Uint8Array): readonly string[] =>
-  [...fieldsOf(bytes)].flatMap(({ value }) => (value instanceof Uint8Array ? textOf(value) : []))
+const decodeStringList = (bytes: bigint | Uint8Array): readonly string[] =>
+  [...iterateFields(bytes)].flatMap(({ value }) => (value instanceof Uint8Array ? decodeText(value) : []))
 
-const exactNumber = (value: bigint): number | bigint => (Number.isSafeInteger(Number(value)) ? Number(value) : value)
+const toExactNumber = (value: bigint): number | bigint => (Number.isSafeInteger(Number(value)) ? Number(value) : value)
 
 function decodeValue(type: string, value: bigint | Uint8Array, depth: number): unknown {
-  if (!(value instanceof Uint8Array)) return type === "bool" ? value !== 0n : exactNumber(value)
+  if (!(value instanceof Uint8Array)) return type === "bool" ? value !== 0n : toExactNumber(value)
   switch (type) {
     case "text":
-      return textOf(value)
+      return decodeText(value)
     case "bytes":
       return Buffer.from(value).toString("base64")
     case "time":
-      return timeOf(value, 0)
+      return decodeTime(value, 0)
     case "microTime":
-      return timeOf(value, 6)
+      return decodeTime(value, 6)
     case "intOrString":
-      return intOrString(value)
+      return decodeIntOrString(value)
     case "quantity":
-      return innerText(value)
+      return decodeWrappedText(value)
     case "raw":
-      return jsonOf(innerText(value))
+      return parseEmbeddedJson(decodeWrappedText(value))
     default: {
       const message = loadProtobufMessages().fields.get(type)
       if (message === undefined) throw badRequestError("protobuf: a field has the wrong wire type")
@@ -140,9 +141,9 @@ function decodeValue(type: string, value: bigint | Uint8Array, depth: number): u
 }
 
 /** Decodes a message whose only field is a string or bytes. */
-const innerText = (bytes: Uint8Array): string => textOf(readFields(bytes).get(1))
+const decodeWrappedText = (bytes: Uint8Array): string => decodeText(readFields(bytes).get(1))
 
-function jsonOf(text: string): unknown {
+function parseEmbeddedJson(text: string): unknown {
   if (text === "") return null
   try {
     return JSON.parse(text)
@@ -152,7 +153,7 @@ function jsonOf(text: string): unknown {
 }
 
 /** Decodes a Time message: field 1 is seconds, field 2 is nanoseconds. */
-function timeOf(bytes: Uint8Array, digits: number): string | null {
+function decodeTime(bytes: Uint8Array, digits: number): string | null {
   const fields = readFields(bytes)
   const nanoseconds = Number(fields.get(2) ?? 0)
   const date = new Date(Number(fields.get(1) ?? 0) * 1000)
@@ -162,7 +163,7 @@ function timeOf(bytes: Uint8Array, digits: number): string | null {
 }
 
 /** Decodes an IntOrString message: field 1 is the type, field 2 the integer, field 3 the string. */
-function intOrString(bytes: Uint8Array): number | string {
+function decodeIntOrString(bytes: Uint8Array): number | string {
   const fields = readFields(bytes)
-  return fields.get(1) === 1n ? textOf(fields.get(3)) : Number(fields.get(2) ?? 0)
+  return fields.get(1) === 1n ? decodeText(fields.get(3)) : Number(fields.get(2) ?? 0)
 }

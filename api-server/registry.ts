@@ -24,7 +24,7 @@ export class KindRegistry {
   }
 
   /** Caches the OpenAPI index until the kinds change. Computing it takes about 40 ms. */
-  openApi(compute: () => JsonObject): JsonObject {
+  getOpenApiIndex(compute: () => JsonObject): JsonObject {
     this.#openApi ??= compute()
     return this.#openApi
   }
@@ -33,7 +33,7 @@ export class KindRegistry {
     return this.#byPath.get(`${group}/${version}/${resource}`)
   }
 
-  ofKind(apiVersion: string, kind: string): ServedKind | undefined {
+  findByKind(apiVersion: string, kind: string): ServedKind | undefined {
     return this.kinds.find((row) => row.kind === kind && getApiVersion(row) === apiVersion)
   }
 

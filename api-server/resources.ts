@@ -44,7 +44,7 @@ export interface RequestTarget {
   readonly name: string
   readonly subresource: string
   readonly manager: string
-  readonly dryRun: boolean
+  readonly isDryRun: boolean
   readonly fieldValidation: "Strict" | "Warn" | "Ignore"
   /** The texts of the response's `Warning` headers. Handlers append to this list. */
   readonly warnings: string[]
@@ -54,7 +54,7 @@ export type ObjectMutation = (old: KubeObject) => KubeObject
 
 export interface ObjectWriteResult {
   readonly object: KubeObject
-  readonly created: boolean
+  readonly isCreated: boolean
 }
 
 /** Reads and writes objects by the rules that all kinds share. All methods are synchronous, so requests cannot race. */
@@ -79,32 +79,32 @@ export class ResourceStore {
     const { kind } = target
     const decoded = decodeBody(kind, body)
     const { object, unknown } = normalizeObject(kind, decoded)
-    this.#report(target, unknown, undefined)
+    this.#reportUnknownFields(target, unknown, undefined)
     this.#checkNamespace(target, object)
-    const managed = updateManagedFields(createEmptyObject(kind), object, this.#write(target))
+    const managed = updateManagedFields(createEmptyObject(kind), object, this.#describeWrite(target))
     return this.#insert(target, object, managed)
   }
 
   /** Replaces or patches an object. `change` gets a copy of the current object in the request's version. */
-  update(target: RequestTarget, change: ObjectMutation, options: { readonly replace: boolean }): ObjectWriteResult {
+  update(target: RequestTarget, change: ObjectMutation, options: { readonly isReplace: boolean }): ObjectWriteResult {
     const { kind } = target
     const stored = this.#store.get(toStoreKey(target))
     if (stored === undefined) {
-      if (!options.replace || kind.rules.createOnUpdate !== true) throw notFoundError(kind, target.name)
-      return { object: this.create({ ...target, subresource: "" }, change({} as KubeObject)), created: true }
+      if (!options.isReplace || kind.rules.canCreateOnUpdate !== true) throw notFoundError(kind, target.name)
+      return { object: this.create({ ...target, subresource: "" }, change({} as KubeObject)), isCreated: true }
     }
     const old = toServedVersion(kind, stored)
     const { object, unknown } = normalizeObject(kind, decodeBody(kind, change(cloneJson(old))))
-    this.#report(target, unknown, options.replace ? undefined : object)
-    this.#checkIdentity(target, object, old, options.replace)
+    this.#reportUnknownFields(target, unknown, options.isReplace ? undefined : object)
+    this.#checkIdentity(target, object, old, options.isReplace)
     copyImmutableMetadata(object.metadata, old.metadata)
     const base = { ...cloneJson(kind.empty), ...old }
-    const managedFields = updateManagedFields(base, object, this.#write(target))
-    return { object: this.#replace(target, stored, old, withManagedFields(object, managedFields)), created: false }
+    const managedFields = updateManagedFields(base, object, this.#describeWrite(target))
+    return { object: this.#replace(target, stored, old, withManagedFields(object, managedFields)), isCreated: false }
   }
 
   /** Performs a server-side apply: creates the object, or merges it by field ownership. */
-  apply(target: RequestTarget, body: unknown, force: boolean): ObjectWriteResult {
+  apply(target: RequestTarget, body: unknown, shouldForce: boolean): ObjectWriteResult {
     const { kind } = target
     if (target.manager === "") {
       throw invalidOptionsError("PatchOptions", [requiredField("fieldManager", "is required for apply patch")])
@@ -116,32 +116,32 @@ export class ResourceStore {
     const applied = checked.object
     applied.metadata.name ??= target.name
     this.#matchUrl(target, applied)
-    this.#report(target, checked.unknown, applied)
+    this.#reportUnknownFields(target, checked.unknown, applied)
     const stored = this.#store.get(toStoreKey(target))
-    const write = this.#write(target)
+    const write = this.#describeWrite(target)
     if (stored === undefined) {
       if (target.subresource !== "") throw notFoundError(kind, target.name)
-      const merged = serverSideApply(createEmptyObject(kind), applied, write, force)
+      const merged = serverSideApply(createEmptyObject(kind), applied, write, shouldForce)
       const { object } = normalizeObject(kind, merged)
       this.#checkNamespace(target, object)
-      return { object: this.#insert(target, object, merged.metadata.managedFields ?? []), created: true }
+      return { object: this.#insert(target, object, merged.metadata.managedFields ?? []), isCreated: true }
     }
     const old = toServedVersion(kind, stored)
     const base = { ...cloneJson(kind.empty), ...old }
     const { resourceVersion: requestedVersion } = applied.metadata
     if (requestedVersion !== undefined && requestedVersion !== old.metadata.resourceVersion)
       throw conflictError(kind, target.name, objectModifiedMessage)
-    const merged = serverSideApply(base, applied, write, force)
+    const merged = serverSideApply(base, applied, write, shouldForce)
     if (target.manager === "kubectl") refreshLastApplied(merged, body)
     const { object } = normalizeObject(kind, merged)
     this.#checkIdentity(target, object, old, false)
     copyImmutableMetadata(object.metadata, old.metadata)
     const managed = merged.metadata.managedFields ?? []
-    return { object: this.#replace(target, stored, old, withManagedFields(object, managed)), created: false }
+    return { object: this.#replace(target, stored, old, withManagedFields(object, managed)), isCreated: false }
   }
 
   delete(target: RequestTarget, options: DeleteOptions): { readonly object: KubeObject; readonly isRemoved: boolean } {
-    const result = this.deletion.delete(target.kind, toStoreKey(target), options, target.dryRun)
+    const result = this.deletion.delete(target.kind, toStoreKey(target), options, target.isDryRun)
     return { ...result, object: toServedVersion(target.kind, result.object) }
   }
 
@@ -152,16 +152,16 @@ export class ResourceStore {
       throw badRequestError("resourceVersion should not be set on objects to be created")
     }
     if (metadata.name === undefined && metadata.generateName !== undefined) {
-      metadata.name = this.#freeName(target, metadata.generateName)
+      metadata.name = this.#generateFreeName(target, metadata.generateName)
     }
-    if (kind.namespaced) metadata.namespace = target.namespace
+    if (kind.isNamespaced) metadata.namespace = target.namespace
     else delete metadata.namespace
     delete metadata.deletionTimestamp
     delete metadata.deletionGracePeriodSeconds
     delete metadata.generation
     metadata.uid = randomUUID()
     metadata.creationTimestamp = formatTimestamp(this.#nowMs())
-    if (kind.rules.generation === true) metadata.generation = 1
+    if (kind.rules.hasGeneration === true) metadata.generation = 1
     const ready = toStorageVersion(kind, withManagedFields(object, managed), (working) => {
       kind.rules.prepare?.(working, undefined, target.subresource)
       const causes = validateObject(kind, working, undefined, "")
@@ -173,13 +173,13 @@ export class ResourceStore {
     if (this.#store.isFull) throw new ApiError(507, "InsufficientStorage", "the store has reached its object limit")
     const refused = kind.rules.allocate?.(ready, undefined) ?? []
     if (refused.length > 0) throw invalidObjectError(kind, name, refused)
-    return toServedVersion(kind, target.dryRun ? ready : this.#store.put(key, ready))
+    return toServedVersion(kind, target.isDryRun ? ready : this.#store.put(key, ready))
   }
 
   #replace(target: RequestTarget, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
     const { kind, name } = target
     const ready = toStorageVersion(kind, object, (working) => {
-      const before = kind.custom ? old : stored
+      const before = kind.isCustom ? old : stored
       kind.rules.prepare?.(working, before, target.subresource)
       const causes = validateObject(kind, working, before, target.subresource)
       if (causes.length > 0) throw invalidObjectError(kind, name, causes)
@@ -191,29 +191,29 @@ export class ResourceStore {
     }
     ready.metadata.resourceVersion = stored.metadata.resourceVersion ?? ""
     if (isNoOpUpdate(ready, stored)) return toServedVersion(kind, stored)
-    if (target.dryRun) return toServedVersion(kind, ready)
-    if (ready.metadata.deletionTimestamp !== undefined && !this.deletion.held(kind, ready)) {
+    if (target.isDryRun) return toServedVersion(kind, ready)
+    if (ready.metadata.deletionTimestamp !== undefined && !this.deletion.hasFinalizers(kind, ready)) {
       this.#store.remove(toStoreKey(target), ready)
       return toServedVersion(kind, ready)
     }
     return toServedVersion(kind, this.#store.put(toStoreKey(target), ready))
   }
 
-  #checkIdentity(target: RequestTarget, object: KubeObject, old: KubeObject, replace: boolean): void {
+  #checkIdentity(target: RequestTarget, object: KubeObject, old: KubeObject, isReplace: boolean): void {
     const { kind, name } = target
     const { metadata } = object
-    if (metadata.name === undefined && replace) {
+    if (metadata.name === undefined && isReplace) {
       throw badRequestError(`the name of the object (based on URL) was undeterminable: name must be provided`)
     }
     this.#matchUrl(target, object)
     if (metadata.uid !== undefined && metadata.uid !== old.metadata.uid) {
       const fixed = invalidValue("metadata.uid", metadata.uid, "field is immutable")
-      if (!replace) throw invalidObjectError(kind, name, [fixed, fixed])
+      if (!isReplace) throw invalidObjectError(kind, name, [fixed, fixed])
       const message = `Precondition failed: UID in precondition: ${metadata.uid}, UID in object meta: ${old.metadata.uid}`
       throw conflictError(kind, name, message)
     }
     if (metadata.resourceVersion === undefined) {
-      if (replace && kind.rules.versionedUpdate === true) {
+      if (isReplace && kind.rules.needsResourceVersion === true) {
         const cause = invalidValue("metadata.resourceVersion", 0, "must be specified for an update")
         throw invalidObjectError(kind, name, [cause], "resource")
       }
@@ -234,7 +234,7 @@ export class ResourceStore {
 
   #matchNamespace(target: RequestTarget, object: KubeObject): void {
     const { metadata } = object
-    if (!target.kind.namespaced) return
+    if (!target.kind.isNamespaced) return
     if (metadata.namespace !== undefined && metadata.namespace !== target.namespace) {
       throw badRequestError("the namespace of the provided object does not match the namespace sent on the request")
     }
@@ -244,7 +244,7 @@ export class ResourceStore {
   #checkNamespace(target: RequestTarget, object: KubeObject): void {
     const { kind, namespace } = target
     this.#matchNamespace(target, object)
-    if (!kind.namespaced) return
+    if (!kind.isNamespaced) return
     const found = this.#store.get({ storageKey: "/namespaces", namespace: "", name: namespace })
     if (found === undefined) {
       throw new ApiError(404, "NotFound", `namespaces "${namespace}" not found`, {
@@ -264,7 +264,7 @@ export class ResourceStore {
   }
 
   /** Handles unknown fields according to the request's `fieldValidation`. */
-  #report(target: RequestTarget, unknown: readonly string[], patched: KubeObject | undefined): void {
+  #reportUnknownFields(target: RequestTarget, unknown: readonly string[], patched: KubeObject | undefined): void {
     if (unknown.length === 0 || target.fieldValidation === "Ignore") return
     const texts = unknown.map((path) => `unknown field "${path}"`)
     if (target.fieldValidation === "Warn") {
@@ -277,21 +277,21 @@ export class ResourceStore {
     throw undecodableError(kind, text)
   }
 
-  #write(target: RequestTarget): FieldManagerWrite {
+  #describeWrite(target: RequestTarget): FieldManagerWrite {
     const { kind, subresource } = target
-    const other = kind.custom ? ["spec", "metadata"] : ["spec"]
+    const other = kind.isCustom ? ["spec", "metadata"] : ["spec"]
     return {
       manager: target.manager,
       apiVersion: getApiVersion(kind),
       subresource,
       time: formatTimestamp(this.#nowMs()),
       schema: kind.schema,
-      ignored: subresource === "status" ? other : kind.rules.statusSubresource === true ? ["status"] : [],
+      ignored: subresource === "status" ? other : kind.rules.hasStatusSubresource === true ? ["status"] : [],
     }
   }
 
   /** Generates a name, and retries a few times if it is taken. */
-  #freeName(target: RequestTarget, base: string): string {
+  #generateFreeName(target: RequestTarget, base: string): string {
     let name = generateName(base)
     for (let i = 0; i < 7 && this.#store.get(toStoreKey({ ...target, name })) !== undefined; i++)
       name = generateName(base)
@@ -306,5 +306,5 @@ function createEmptyObject(kind: ServedKind): KubeObject {
 /** Returns the key of a request's object. The namespace of a cluster-scoped kind is ignored. */
 export function toStoreKey(target: Pick<RequestTarget, "kind" | "namespace" | "name">): ObjectKey {
   const { kind, namespace, name } = target
-  return { storageKey: kind.storageKey, namespace: kind.namespaced ? namespace : "", name }
+  return { storageKey: kind.storageKey, namespace: kind.isNamespaced ? namespace : "", name }
 }

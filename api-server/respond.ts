@@ -5,12 +5,12 @@ import type { JsonObject } from "./object.ts"
 export function addWarningHeaders(response: ServerResponse, warnings: readonly string[]): void {
   const unique = [...new Set(warnings)].slice(0, 20)
   if (unique.length === 0) return
-  const quoted = unique.map((text) => `299 - "${printable(text).replaceAll("\\", "\\\\").replaceAll('"', '\\"')}"`)
+  const quoted = unique.map((text) => `299 - "${toHeaderText(text).replaceAll("\\", "\\\\").replaceAll('"', '\\"')}"`)
   response.setHeader("warning", quoted)
 }
 
 /** Makes a text safe for a header value, which allows no control characters and nothing beyond Latin-1. */
-function printable(text: string): string {
+function toHeaderText(text: string): string {
   return text.replaceAll(/[^\x20-\x7e]/g, "?").slice(0, 1000)
 }
 

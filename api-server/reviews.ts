@@ -3,23 +3,23 @@ import { getAtPath, isObject, type JsonObject } from "./object.ts"
 /** Responds to authentication and authorization reviews. Every action is allowed. Returns undefined for other resources. */
 export function handleAuthReview(resource: string, body: JsonObject): JsonObject | undefined {
   const metadata = isObject(body["metadata"]) ? body["metadata"] : {}
-  const answer = (status: JsonObject) => ({ ...body, metadata: { creationTimestamp: null, ...metadata }, status })
+  const respond = (status: JsonObject) => ({ ...body, metadata: { creationTimestamp: null, ...metadata }, status })
   switch (resource) {
     case "selfsubjectaccessreviews":
     case "subjectaccessreviews":
     case "localsubjectaccessreviews":
-      return answer({ allowed: true })
+      return respond({ allowed: true })
     case "selfsubjectrulesreviews":
-      return answer({
+      return respond({
         incomplete: false,
         resourceRules: [{ verbs: ["*"], apiGroups: ["*"], resources: ["*"] }],
         nonResourceRules: [{ verbs: ["*"], nonResourceURLs: ["*"] }],
       })
     case "selfsubjectreviews":
-      return answer({ userInfo: user })
+      return respond({ userInfo: user })
     case "tokenreviews": {
       const token = getAtPath(body, "spec", "token")
-      return answer(
+      return respond(
         typeof token === "string" && token !== "" ? { authenticated: true, user } : { authenticated: false },
       )
     }

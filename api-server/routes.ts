@@ -20,27 +20,28 @@ export class PageNotFoundError extends Error {}
  * @throws {ApiError} for an unknown or unsupported resource of a known group.
  */
 export function resolveResourcePath(registry: KindRegistry, path: readonly string[]): ResourcePath {
-  const core = path[0] === "api"
-  const [group, version, rest] = core
+  const isCore = path[0] === "api"
+  const [group, version, rest] = isCore
     ? ["", path[1] ?? "", path.slice(2)]
     : [path[1] ?? "", path[2] ?? "", path.slice(3)]
   let namespace = ""
   let parts = rest
   // `/namespaces/x/services` is in a namespace; `/namespaces/x` and `/namespaces/x/status` are the namespace itself.
-  const own = parts.length <= 2 || (parts.length === 3 && (parts[2] === "status" || parts[2] === "finalize"))
-  if (parts[0] === "namespaces" && parts.length > 1 && !(own && group === "")) {
+  const isNamespaceItself =
+    parts.length <= 2 || (parts.length === 3 && (parts[2] === "status" || parts[2] === "finalize"))
+  if (parts[0] === "namespaces" && parts.length > 1 && !(isNamespaceItself && group === "")) {
     namespace = parts[1] ?? ""
     parts = parts.slice(2)
   }
   const [resource = "", name = "", subresource = "", ...more] = parts
   const kind = registry.find(group, version, resource)
-  const misplaced = kind !== undefined && (more.length > 0 || (!kind.namespaced && namespace !== ""))
-  if (kind === undefined || misplaced) {
-    const builtinGroup = registry.kinds.some((known) => known.group === group && !known.custom)
-    if (!builtinGroup || resource === "") throw new PageNotFoundError()
+  const isMisplaced = kind !== undefined && (more.length > 0 || (!kind.isNamespaced && namespace !== ""))
+  if (kind === undefined || isMisplaced) {
+    const isBuiltinGroup = registry.kinds.some((known) => known.group === group && !known.isCustom)
+    if (!isBuiltinGroup || resource === "") throw new PageNotFoundError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }
-  if (kind.namespaced && namespace === "" && name !== "") throw new PageNotFoundError()
+  if (kind.isNamespaced && namespace === "" && name !== "") throw new PageNotFoundError()
   if (subresource !== "" && !(servedSubresources.has(subresource) && kind.subresources.includes(subresource))) {
     if (kind.subresources.includes(subresource)) throw methodNotAllowedError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})

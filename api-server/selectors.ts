@@ -3,7 +3,7 @@ import { badRequestError } from "./status.ts"
 import type { ServedKind } from "./kinds/kind.ts"
 
 export type ObjectPredicate = (object: KubeObject) => boolean
-const all: ObjectPredicate = () => true
+const matchAll: ObjectPredicate = () => true
 
 const labelName = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?$/
 
@@ -12,37 +12,37 @@ const labelName = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-
  * @throws {ApiError} 400 if it is invalid.
  */
 export function parseLabelSelector(text: string): ObjectPredicate {
-  if (text.trim() === "") return all
+  if (text.trim() === "") return matchAll
   // Commas inside parentheses separate values, not requirements.
-  const matches = text.split(/,(?![^()]*\))/).map((part) => labelRequirement(part.trim(), text))
+  const matches = text.split(/,(?![^()]*\))/).map((part) => parseLabelRequirement(part.trim(), text))
   return (object) => matches.every((match) => match(object.metadata.labels ?? {}))
 }
 
 type LabelMatch = (labels: Readonly<Record<string, string>>) => boolean
 
-function labelRequirement(part: string, whole: string): LabelMatch {
+function parseLabelRequirement(part: string, whole: string): LabelMatch {
   const set = /^(\S+)\s+(in|notin)\s*\(([^()]*)\)$/.exec(part)
   if (set !== null) {
-    const key = checkedKey(set[1] ?? "", whole)
+    const key = checkKey(set[1] ?? "", whole)
     const values = (set[3] ?? "").split(",").map((value) => value.trim())
-    const among = (labels: Readonly<Record<string, string>>) =>
+    const isAmong = (labels: Readonly<Record<string, string>>) =>
       Object.hasOwn(labels, key) && values.includes(labels[key] ?? "")
-    return set[2] === "in" ? among : (labels) => !among(labels)
+    return set[2] === "in" ? isAmong : (labels) => !isAmong(labels)
   }
   const comparison = /^([^=!\s]+)\s*(==|=|!=)\s*(\S*)$/.exec(part)
   if (comparison !== null) {
-    const key = checkedKey(comparison[1] ?? "", whole)
+    const key = checkKey(comparison[1] ?? "", whole)
     const value = comparison[3] ?? ""
     return comparison[2] === "!="
       ? (labels) => !Object.hasOwn(labels, key) || labels[key] !== value
       : (labels) => Object.hasOwn(labels, key) && labels[key] === value
   }
-  const negated = part.startsWith("!")
-  const key = checkedKey(negated ? part.slice(1).trim() : part, whole)
-  return (labels) => Object.hasOwn(labels, key) !== negated
+  const isNegated = part.startsWith("!")
+  const key = checkKey(isNegated ? part.slice(1).trim() : part, whole)
+  return (labels) => Object.hasOwn(labels, key) !== isNegated
 }
 
-function checkedKey(key: string, whole: string): string {
+function checkKey(key: string, whole: string): string {
   if (!labelName.test(key)) {
     throw badRequestError(
       `unable to parse requirement: found '${key}', expected: identifier (labelSelector "${whole}")`,
@@ -56,18 +56,18 @@ function checkedKey(key: string, whole: string): string {
  * @throws {ApiError} 400 if the kind does not support a field.
  */
 export function parseFieldSelector(kind: ServedKind, text: string): ObjectPredicate {
-  if (text.trim() === "") return all
+  if (text.trim() === "") return matchAll
   const matches = text
     .split(/(?<!\\),/)
     .filter((part) => part !== "")
-    .map((part) => fieldRequirement(kind, part, text))
+    .map((part) => parseFieldRequirement(kind, part, text))
   return (object) => matches.every((match) => match(object))
 }
 
-function fieldRequirement(kind: ServedKind, part: string, whole: string): ObjectPredicate {
+function parseFieldRequirement(kind: ServedKind, part: string, whole: string): ObjectPredicate {
   const [, name, operator, text = ""] = /^([^=!]+)(==|=|!=)(.*)$/s.exec(part) ?? []
   const field = name?.trim()
-  const read = field === undefined ? undefined : reader(kind, field)
+  const read = field === undefined ? undefined : findFieldReader(kind, field)
   if (read === undefined) {
     const reason = field === undefined ? `invalid selector: '${part}'` : `field label not supported: ${field}`
     const resource = `${kind.group}/${kind.version}, Resource=${kind.resource}`
@@ -79,7 +79,7 @@ function fieldRequirement(kind: ServedKind, part: string, whole: string): Object
   return operator === "!=" ? (object) => read(object) !== value : (object) => read(object) === value
 }
 
-function reader(kind: ServedKind, field: string): ((object: KubeObject) => string) | undefined {
+function findFieldReader(kind: ServedKind, field: string): ((object: KubeObject) => string) | undefined {
   if (field === "metadata.name") return (object) => object.metadata.name ?? ""
   if (field === "metadata.namespace") return (object) => object.metadata.namespace ?? ""
   const own = kind.rules.selectable

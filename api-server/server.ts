@@ -104,15 +104,15 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   })
   store.history.subscribe((event) => {
     const { storageKey, name } = event.key
-    expiry.follow(event)
+    expiry.observe(event)
     const now = event.type === "DELETED" ? undefined : event.object
-    if (storageKey === "/services") allocator.follow(event.old, now)
-    if (storageKey === CRDS) followDefinition(name, now)
-    resources.deletion.follow(event)
-    persistence?.changed()
+    if (storageKey === "/services") allocator.observe(event.old, now)
+    if (storageKey === CRDS) syncDefinition(name, now)
+    resources.deletion.observe(event)
+    persistence?.scheduleSave()
   })
 
-  function followDefinition(crdName: string, now: KubeObject | undefined): void {
+  function syncDefinition(crdName: string, now: KubeObject | undefined): void {
     if (now !== undefined) {
       if (validateDefinition(now).length === 0) registry.define(now as unknown as ResourceDefinition)
       return
@@ -126,17 +126,17 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   }
 
   if (await persistence?.load()) {
-    for (const service of store.list("/services")) allocator.follow(undefined, service)
-    for (const definition of store.list(CRDS)) followDefinition(definition.metadata.name ?? "", definition)
+    for (const service of store.list("/services")) allocator.observe(undefined, service)
+    for (const definition of store.list(CRDS)) syncDefinition(definition.metadata.name ?? "", definition)
     resources.deletion.reindex()
     expiry.reindex()
   }
-  const objects = objectAccess(registry, resources, store)
+  const objects = createDirectClient(registry, resources, store)
   for (const namespace of ["default", "kube-system", "kube-public", "kube-node-lease"]) {
     createIfAbsent(objects, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   }
-  createIfAbsent(objects, kubernetesService(allocator))
-  for (const definition of options.definitions) objects.put(definitionObject(definition))
+  createIfAbsent(objects, buildKubernetesService(allocator))
+  for (const definition of options.definitions) objects.put(toDefinitionObject(definition))
   for (const seed of options.seeds ?? []) createIfAbsent(objects, seed)
   store.history.compact(store.revision)
 
@@ -166,7 +166,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   const sum = (count: (listener: ApiListener) => number) =>
     listeners.reduce((total, listener) => total + count(listener), 0)
   return {
-    url: listeners.map((listener) => urlOf(listener)).find((url) => url !== "") ?? "",
+    url: listeners.map((listener) => getUrl(listener)).find((url) => url !== "") ?? "",
     chaos,
     objects,
     revision: () => store.revision,
@@ -194,7 +194,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   }
 }
 
-function urlOf(listener: ApiListener): string {
+function getUrl(listener: ApiListener): string {
   const address = listener.server.address()
   if (address === null || typeof address === "string") return ""
   return `http://${address.family === "IPv6" ? `[${address.address}]` : address.address}:${address.port}`
@@ -208,21 +208,21 @@ function createIfAbsent(objects: DirectObjectClient, object: JsonObject): void {
   }
 }
 
-function kubernetesService(allocator: ServiceAllocator): JsonObject {
+function buildKubernetesService(allocator: ServiceAllocator): JsonObject {
   return {
     apiVersion: "v1",
     kind: "Service",
     metadata: { name: "kubernetes", namespace: "default", labels: { component: "apiserver", provider: "kubernetes" } },
     spec: {
       type: "ClusterIP",
-      clusterIP: allocator.firstAddress(),
+      clusterIP: allocator.getFirstAddress(),
       ipFamilyPolicy: "SingleStack",
       ports: [{ name: "https", port: 443, protocol: "TCP", targetPort: 16_443 }],
     },
   }
 }
 
-function definitionObject(definition: ResourceDefinition): JsonObject {
+function toDefinitionObject(definition: ResourceDefinition): JsonObject {
   const { plural } = definition.spec.names
   return {
     ...(cloneJson(definition) as unknown as JsonObject),
@@ -232,51 +232,51 @@ function definitionObject(definition: ResourceDefinition): JsonObject {
   }
 }
 
-function objectAccess(registry: KindRegistry, resources: ResourceStore, store: Store): DirectObjectClient {
-  const target = (
+function createDirectClient(registry: KindRegistry, resources: ResourceStore, store: Store): DirectObjectClient {
+  const toTarget = (
     apiVersion: string,
     kindName: string,
     name: string,
     namespace: string,
     subresource = "",
   ): RequestTarget => {
-    const kind = registry.ofKind(apiVersion, kindName)
+    const kind = registry.findByKind(apiVersion, kindName)
     if (kind === undefined) throw new Error(`no resource ${kindName} of ${apiVersion} is served`)
     const manager = "kube-apiserver"
-    return { kind, namespace, name, subresource, manager, dryRun: false, fieldValidation: "Warn", warnings: [] }
+    return { kind, namespace, name, subresource, manager, isDryRun: false, fieldValidation: "Warn", warnings: [] }
   }
-  const ofObject = (object: JsonObject, subresource = ""): RequestTarget => {
+  const getObjectTarget = (object: JsonObject, subresource = ""): RequestTarget => {
     const { apiVersion, kind, metadata } = object as KubeObject
-    return target(apiVersion, kind, metadata.name ?? "", metadata.namespace ?? "", subresource)
+    return toTarget(apiVersion, kind, metadata.name ?? "", metadata.namespace ?? "", subresource)
   }
   return {
     get: (apiVersion, kindName, name, namespace = "") => {
-      const one = target(apiVersion, kindName, name, namespace)
-      const object = store.get(toStoreKey(one))
-      return object === undefined ? undefined : cloneJson(toServedVersion(one.kind, object))
+      const resolved = toTarget(apiVersion, kindName, name, namespace)
+      const object = store.get(toStoreKey(resolved))
+      return object === undefined ? undefined : cloneJson(toServedVersion(resolved.kind, object))
     },
     list: (apiVersion, kindName, namespace = "") => {
-      const { kind } = target(apiVersion, kindName, "", namespace)
+      const { kind } = toTarget(apiVersion, kindName, "", namespace)
       return store.list(kind.storageKey, namespace).map((object) => cloneJson(toServedVersion(kind, object)))
     },
-    create: (object) => cloneJson(resources.create(ofObject(object), object)),
+    create: (object) => cloneJson(resources.create(getObjectTarget(object), object)),
     put: (object) => {
-      const one = ofObject(object)
-      const present = store.get(toStoreKey(one))
+      const target = getObjectTarget(object)
+      const present = store.get(toStoreKey(target))
       const body = cloneJson(object) as KubeObject
-      if (present === undefined) resources.create(one, body)
+      if (present === undefined) resources.create(target, body)
       else {
         body.metadata.resourceVersion = present.metadata.resourceVersion ?? ""
-        resources.update(one, () => body, { replace: true })
+        resources.update(target, () => body, { isReplace: true })
       }
-      if (body.status !== undefined && one.kind.rules.statusSubresource === true) {
+      if (body.status !== undefined && target.kind.rules.hasStatusSubresource === true) {
         const { status } = body
-        resources.update(ofObject(object, "status"), (old) => ({ ...old, status }), { replace: false })
+        resources.update(getObjectTarget(object, "status"), (old) => ({ ...old, status }), { isReplace: false })
       }
-      return cloneJson(resources.get(one))
+      return cloneJson(resources.get(target))
     },
     delete: (apiVersion, kindName, name, namespace = "") => {
-      resources.delete(target(apiVersion, kindName, name, namespace), {})
+      resources.delete(toTarget(apiVersion, kindName, name, namespace), {})
     },
   }
 }

@@ -54,7 +54,7 @@ export class Store {
   }
 
   /** Returns the keys of all objects in a namespace. */
-  inNamespace(namespace: string): ObjectKey[] {
+  listKeysInNamespace(namespace: string): ObjectKey[] {
     const prefix = `${namespace}/`
     return [...this.#objects].flatMap(([storageKey, paths]) =>
       [...paths.keys()]
@@ -65,7 +65,7 @@ export class Store {
 
   /** Lists the objects as they were at a revision. Returns undefined if that revision was compacted. */
   listAt(storageKey: string, namespace: string, revision: number): KubeObject[] | undefined {
-    const events = this.history.since(revision)
+    const events = this.history.listSince(revision)
     if (events === undefined) return undefined
     const objects = new Map(this.list(storageKey, namespace).map((object) => [getObjectPath(object.metadata), object]))
     for (const event of events.toReversed()) {
@@ -79,7 +79,7 @@ export class Store {
   /** Stores an object at the next revision, without validation. */
   put(key: ObjectKey, object: KubeObject): KubeObject {
     const old = this.get(key)
-    const stored = this.#stamped(object)
+    const stored = this.#stampRevision(object)
     this.#set(key, stored)
     this.#emit({ type: old === undefined ? "ADDED" : "MODIFIED", key, object: stored, old })
     return stored
@@ -92,7 +92,7 @@ export class Store {
     this.#objects.get(key.storageKey)?.delete(getObjectPath(key))
     this.#count--
     if (old.metadata.uid !== undefined) this.#uids.delete(old.metadata.uid)
-    const stored = this.#stamped(last ?? old)
+    const stored = this.#stampRevision(last ?? old)
     this.#emit({ type: "DELETED", key, object: stored, old })
     return stored
   }
@@ -125,7 +125,7 @@ export class Store {
     if (object.metadata.uid !== undefined) this.#uids.add(object.metadata.uid)
   }
 
-  #stamped(object: KubeObject): KubeObject {
+  #stampRevision(object: KubeObject): KubeObject {
     this.#revision++
     return { ...object, metadata: { ...object.metadata, resourceVersion: String(this.#revision) } }
   }

@@ -19,10 +19,10 @@ export function buildTableResponse(
     readonly include: IncludeObject
     readonly nowMs: number
     /** Whether to include the column definitions. A watch sends them only once. */
-    readonly columns: boolean
+    readonly hasColumns: boolean
   },
 ): JsonObject {
-  const columns = columnsOf(kind)
+  const columns = getColumns(kind)
   const embed = (object: KubeObject) => {
     if (options.include === "None") return undefined
     return options.include === "Object" ? object : toPartialObjectMetadata(object, options.version)
@@ -31,7 +31,7 @@ export function buildTableResponse(
     kind: "Table",
     apiVersion: `meta.k8s.io/${options.version}`,
     metadata: options.metadata,
-    columnDefinitions: options.columns ? columns.map((column) => omit(column, "cell")) : null,
+    columnDefinitions: options.hasColumns ? columns.map((column) => omit(column, "cell")) : null,
     rows: rows.map((object) =>
       omitUndefined({ cells: columns.map((column) => column.cell(object, options.nowMs)), object: embed(object) }),
     ),
@@ -42,22 +42,22 @@ export function toPartialObjectMetadata(object: KubeObject, version: string): Js
   return { kind: "PartialObjectMetadata", apiVersion: `meta.k8s.io/${version}`, metadata: object.metadata }
 }
 
-function columnsOf(kind: ServedKind): readonly TableColumn[] {
-  return kind.printerColumns === undefined ? kind.columns : [nameColumn, ...kind.printerColumns.map(printed)]
+function getColumns(kind: ServedKind): readonly TableColumn[] {
+  return kind.printerColumns === undefined ? kind.columns : [nameColumn, ...kind.printerColumns.map(toTableColumn)]
 }
 
-function printed(column: AdditionalPrinterColumn): TableColumn {
+function toTableColumn(column: AdditionalPrinterColumn): TableColumn {
   return {
     name: column.name,
     type: column.type,
     format: column.format ?? "",
     description: column.description ?? `Custom resource definition column (in JSONPath format): ${column.jsonPath}`,
     priority: column.priority ?? 0,
-    cell: (object, nowMs) => cell(column, evaluateJsonPath(column.jsonPath, object), nowMs),
+    cell: (object, nowMs) => renderCell(column, evaluateJsonPath(column.jsonPath, object), nowMs),
   }
 }
 
-function cell(column: AdditionalPrinterColumn, found: readonly unknown[], nowMs: number): unknown {
+function renderCell(column: AdditionalPrinterColumn, found: readonly unknown[], nowMs: number): unknown {
   const value = found[0]
   if (value === undefined) return null
   switch (column.type) {

@@ -15,14 +15,14 @@ export interface WatchSink {
 }
 
 /** Renders an object as itself, as a Table row or as its metadata. */
-export type WatchRenderer = (object: KubeObject, first: boolean) => JsonObject
+export type WatchRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
 
 export interface WatchOptions {
   readonly store: Store
   readonly kind: ServedKind
   readonly namespace: string
   readonly query: URLSearchParams
-  readonly show: WatchRenderer
+  readonly render: WatchRenderer
   readonly bookmarkIntervalMs: number
   readonly sink: WatchSink
 }
@@ -35,9 +35,9 @@ export function serveWatch(options: WatchOptions): () => void {
   const { store, kind, namespace, query, sink } = options
   const matches = parseSelectors(kind, query)
   const from = parseResourceVersion(query)
-  const bookmarks = isTrue(query.get("allowWatchBookmarks"))
-  const initialList = isTrue(query.get("sendInitialEvents"))
-  const timeoutSeconds = timeoutIn(query)
+  const allowsBookmarks = isTrue(query.get("allowWatchBookmarks"))
+  const shouldSendInitialEvents = isTrue(query.get("sendInitialEvents"))
+  const timeoutSeconds = parseTimeoutSeconds(query)
   if (query.has("sendInitialEvents") && query.get("resourceVersionMatch") !== "NotOlderThan") {
     throw new ApiError(
       422,
@@ -47,23 +47,24 @@ export function serveWatch(options: WatchOptions): () => void {
     )
   }
   if (from !== undefined && from > store.revision) throw tooLargeVersionError(from, store.revision)
-  let first = true
+  let isFirst = true
   const send = (type: string, object: KubeObject) => {
-    sink.send({ type, object: options.show(toServedVersion(kind, object), first) })
-    first = false
+    sink.send({ type, object: options.render(toServedVersion(kind, object), isFirst) })
+    isFirst = false
   }
-  const bookmark = (annotations?: Record<string, string>) => {
+  const sendBookmark = (annotations?: Record<string, string>) => {
     const metadata = omitUndefined({ resourceVersion: String(store.revision), annotations })
-    const object = { kind: kind.kind, apiVersion: getApiVersion(kind), metadata, ...(kind.custom ? {} : kind.empty) }
-    sink.send({ type: "BOOKMARK", object: options.show(object, first) })
-    first = false
+    const object = { kind: kind.kind, apiVersion: getApiVersion(kind), metadata, ...(kind.isCustom ? {} : kind.empty) }
+    sink.send({ type: "BOOKMARK", object: options.render(object, isFirst) })
+    isFirst = false
   }
-  const synthetic = initialList || from === undefined || from === 0
-  if (synthetic) {
+  const startsWithList = shouldSendInitialEvents || from === undefined || from === 0
+  if (startsWithList) {
     for (const object of store.list(kind.storageKey, namespace)) if (matches(object)) send("ADDED", object)
-    if (bookmarks && (initialList || from === 0)) bookmark({ "k8s.io/initial-events-end": "true" })
+    if (allowsBookmarks && (shouldSendInitialEvents || from === 0))
+      sendBookmark({ "k8s.io/initial-events-end": "true" })
   } else {
-    const missed = store.history.since(from)
+    const missed = store.history.listSince(from)
     if (missed === undefined) {
       const oldest = store.history.compactedRevision
       sink.send({ type: "ERROR", object: expiredError(`too old resource version: ${from} (${oldest})`).body })
@@ -74,7 +75,7 @@ export function serveWatch(options: WatchOptions): () => void {
   }
   const unsubscribe = store.history.subscribe((event) => relay(event, kind, namespace, matches, send))
   const timers: NodeJS.Timeout[] = []
-  if (bookmarks) timers.push(setInterval(bookmark, options.bookmarkIntervalMs))
+  if (allowsBookmarks) timers.push(setInterval(sendBookmark, options.bookmarkIntervalMs))
   const stop = () => {
     unsubscribe()
     for (const timer of timers) clearTimeout(timer)
@@ -82,7 +83,7 @@ export function serveWatch(options: WatchOptions): () => void {
   if (timeoutSeconds > 0) {
     const end = () => {
       stop()
-      if (bookmarks) bookmark()
+      if (allowsBookmarks) sendBookmark()
       sink.close()
     }
     timers.push(setTimeout(end, timeoutSeconds * 1000))
@@ -100,10 +101,10 @@ function relay(
 ): void {
   if (event.key.storageKey !== kind.storageKey) return
   if (namespace !== "" && event.key.namespace !== namespace) return
-  const before = event.old !== undefined && matches(event.old)
-  const after = event.type !== "DELETED" && matches(event.object)
-  if (after) send(before ? "MODIFIED" : "ADDED", event.object)
-  else if (before) {
+  const matchedBefore = event.old !== undefined && matches(event.old)
+  const matchesNow = event.type !== "DELETED" && matches(event.object)
+  if (matchesNow) send(matchedBefore ? "MODIFIED" : "ADDED", event.object)
+  else if (matchedBefore) {
     // Send the last matching state with the current revision.
     const { resourceVersion } = event.object.metadata
     const previous = event.type === "DELETED" ? event.object : (event.old ?? event.object)
@@ -116,7 +117,7 @@ const isTrue = (text: string | null): boolean => text === "true" || text === "1"
 /** Returns true if the query of a list request asks for a watch. */
 export const isWatch = (query: URLSearchParams): boolean => isTrue(query.get("watch"))
 
-function timeoutIn(query: URLSearchParams): number {
+function parseTimeoutSeconds(query: URLSearchParams): number {
   const text = query.get("timeoutSeconds") ?? ""
   if (text === "") return 0
   if (!/^\d{1,7}$/.test(text))

@@ -95,7 +95,7 @@ export function createWorkQueueMeter(nowMs: () => number): WorkQueueMeter {
         queueSeconds: queue.read(),
         workSeconds: work.read(),
         reconcileSeconds: reconcile.read(),
-        unfinishedSeconds: seconds.reduce((all, one) => all + one, 0),
+        unfinishedSeconds: seconds.reduce((sum, age) => sum + age, 0),
         longestRunningSeconds: Math.max(0, ...seconds),
       }
     },

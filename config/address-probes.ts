@@ -54,7 +54,7 @@ export function decodeProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip, strin
   return conflicts
 }
 
-const resultKey = ({ nodes }: AddressProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
+const getResultKey = ({ nodes }: AddressProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
 
 /** Encodes the key that holds the result of `node`. */
 export const encodeProbeResult = (
@@ -62,7 +62,7 @@ export const encodeProbeResult = (
   node: string,
   result: AddressProbeResult,
 ): ConfigMapData => ({
-  [resultKey(request, node)]: `${request.id} ${result.kind === "conflict" ? result.mac : result.kind}`,
+  [getResultKey(request, node)]: `${request.id} ${result.kind === "conflict" ? result.mac : result.kind}`,
 })
 
 /** Decodes the probe result of `node`. Returns undefined if it has not written a valid one for this request. */
@@ -71,8 +71,8 @@ export function decodeProbeResult(
   request: AddressProbeRequest,
   node: string,
 ): AddressProbeResult | undefined {
-  const [id, word = ""] = (data[resultKey(request, node)] ?? "").split(" ")
+  const [id, outcome = ""] = (data[getResultKey(request, node)] ?? "").split(" ")
   if (id !== request.id) return undefined
-  if (word === "free" || word === "off-link" || word === "failed") return { kind: word }
-  return isMac(word) ? { kind: "conflict", mac: word } : undefined
+  if (outcome === "free" || outcome === "off-link" || outcome === "failed") return { kind: outcome }
+  return isMac(outcome) ? { kind: "conflict", mac: outcome } : undefined
 }

@@ -21,15 +21,15 @@ export interface AdvertisementSelectors {
 
 /** Adds MetalLB's error for the first duplicate in `texts`. `label` names the list in the message. */
 export function checkDuplicates(field: string, label: string, texts: readonly string[], addError: AddError): void {
-  const repeat = findDuplicate(texts)
-  if (repeat !== undefined) addError(field, `duplicate definition of ${label} ${quoteGoString(repeat)}`)
+  const duplicate = findDuplicate(texts)
+  if (duplicate !== undefined) addError(field, `duplicate definition of ${label} ${quoteGoString(duplicate)}`)
 }
 
 /** Adds an error for each of the three selector lists that contains a duplicate. */
 export function checkDuplicateSelectors(spec: AdvertisementSelectors, addError: AddError): void {
   for (const field of ["ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors"] as const) {
-    const repeat = findDuplicateSelector(spec[field] ?? [], field)
-    if (repeat !== undefined) addError(field, repeat)
+    const duplicate = findDuplicateSelector(spec[field] ?? [], field)
+    if (duplicate !== undefined) addError(field, duplicate)
   }
 }
 

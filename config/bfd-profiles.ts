@@ -17,20 +17,21 @@ export function readBFDProfiles(
   profiles: readonly ProfileFacts[],
   errors: ValidationError[],
 ): ReadonlyMap<string, BFDProfileSpec> {
-  const read = new Map<string, BFDProfileSpec>()
+  const valid = new Map<string, BFDProfileSpec>()
   const names = new Set<string>()
   for (const [index, { name, spec }] of profiles.entries()) {
     const { addError, isValid } = collectErrors(errors, "BFDProfile", name)
-    const inProfile = (field: string, text: string) => addError(field, `parsing bfd profile #${index + 1}: ${text}`)
-    if (name === "") inProfile("name", "missing bfd profile name")
+    const addProfileError = (field: string, text: string) =>
+      addError(field, `parsing bfd profile #${index + 1}: ${text}`)
+    if (name === "") addProfileError("name", "missing bfd profile name")
     for (const { field, label, min, max } of ranges) {
       const value = spec[field]
       if (value === undefined || (value >= min && value <= max)) continue
-      inProfile(field, `invalid value ${value}, must be in ${min}-${max} range\ninvalid ${label} value`)
+      addProfileError(field, `invalid value ${value}, must be in ${min}-${max} range\ninvalid ${label} value`)
     }
     if (names.has(name)) addError("name", `found duplicate bfd profile name ${name}`)
     names.add(name)
-    if (isValid()) read.set(name, spec)
+    if (isValid()) valid.set(name, spec)
   }
-  return read
+  return valid
 }

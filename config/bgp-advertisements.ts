@@ -34,7 +34,7 @@ export function readBGPAdvertisements(
   const attached = new Map<string, BGPAdvertisement[]>([...pools.keys()].map((name) => [name, []]))
   for (const facts of objects) {
     const { addError, isValid } = collectErrors(errors, "BGPAdvertisement", facts.name)
-    const advertisement = readOne(facts, aliases, nodes, addError)
+    const advertisement = readAdvertisement(facts, aliases, nodes, addError)
     for (const pool of selectPools(facts.spec, pools, addError)) {
       const present = attached.get(pool.name) ?? []
       checkAgainstPool(advertisement, pool, present, addError)
@@ -47,7 +47,7 @@ export function readBGPAdvertisements(
 /** The maximum number of AS path prepends. Routers may truncate or reject longer AS paths. */
 const maxPrepend = 32
 
-function readOne(
+function readAdvertisement(
   { name, spec, annotations }: BGPFacts,
   aliases: CommunityAliases,
   nodes: readonly NodeFacts[],
@@ -109,12 +109,12 @@ function checkAgainstPool(
     const [first] = blocks
     if (first === undefined) continue
     const shortest = Math.min(...blocks.map(({ length }) => length))
-    const v4 = first.family === "ipv4"
-    const length = v4 ? advertisement.aggregationLength : advertisement.aggregationLengthV6
+    const isIpv4 = first.family === "ipv4"
+    const length = isIpv4 ? advertisement.aggregationLength : advertisement.aggregationLengthV6
     // An aggregate wider than the pool would attract traffic for foreign addresses.
     if (length < shortest)
       addError(
-        v4 ? "aggregationLength" : "aggregationLengthV6",
+        isIpv4 ? "aggregationLength" : "aggregationLengthV6",
         `invalid aggregation length ${length}: prefix ${shortest} in this pool is more specific than the aggregation length for addresses ${text}`,
       )
   }

@@ -14,7 +14,7 @@ import type {
  */
 export interface ClusterApi {
   /** Calls the handlers until stopped. `synced` is called once, after the initial list. */
-  watch(wanted: WatchSelection, on: ClusterHandlers): { stop(): void }
+  watch(selection: WatchSelection, on: ClusterHandlers): { stop(): void }
   /** Writes status and annotations in one request, conditional on `resourceVersion`. */
   writeServiceStatus(write: ServiceStatusWrite): Promise<WriteOutcome>
   /** Records an Event on a Service. Repeated Events are aggregated. Never fails, but counts dropped Events. */
@@ -28,22 +28,22 @@ export interface ClusterApi {
   writePoolStatus(status: PoolStatus): void
   reportConfiguration(report: ConfigurationReport): void
   /** Sets the desired status objects of a node, and deletes the others. Nothing changes before the first call. */
-  desiredServiceStatuses(desired: DesiredServiceStatuses): void
+  setDesiredServiceStatuses(desired: DesiredServiceStatuses): void
   /** Sets all desired BGPSessionStates of a node, and deletes the others. */
-  desiredSessionStates(desired: DesiredSessionStates): void
+  setDesiredSessionStates(desired: DesiredSessionStates): void
   /** Sets the desired conditions. An unlisted Service keeps its condition. Only the controller calls it. */
-  desiredServiceConditions(desired: DesiredServiceConditions): void
+  setDesiredServiceConditions(desired: DesiredServiceConditions): void
   /** Publishes all findings of a speaker for the controller. A report expires after `reportTtlMs`. */
   reportServices(report: ServiceReport): void
   /** Publishes the nodes that do not respond to a speaker, for the controller. */
   reportSilentNodes(report: SilentNodeReport): void
   /**
-   * Sets the desired readiness of a node's Pods. `not-ready` removes them from all Services, and `as-they-are` reverts
+   * Sets the desired readiness of a node's Pods. `not-ready` removes them from all Services, and `restored` reverts
    * that. Only the controller calls it.
    */
-  desiredPodReadiness(node: string, desired: "not-ready" | "as-they-are"): void
+  setDesiredPodReadiness(node: string, desired: "not-ready" | "restored"): void
   /** Returns the renew time of a node's Lease, or undefined if it cannot be read. */
-  kubeletRenewed(node: string): Promise<string | undefined>
+  readKubeletRenewTime(node: string): Promise<string | undefined>
   /** Checks the API connection now, and replaces it if it is unresponsive. A silent node may have run the API server. */
   checkConnection(): void
   /** Drops all desired state and cancels pending requests. Called when leadership is lost. */
@@ -82,7 +82,7 @@ export interface ClusterHandlers {
   speakerPods?(pods: readonly SpeakerPodFacts[]): void
   synced(): void
   /** Called when the API connection is lost or restored. The last known state stays active meanwhile. */
-  connection?(connected: boolean, reason: string): void
+  connection?(isConnected: boolean, reason: string): void
 }
 
 /** A conditional update of a Service's status and annotations. */
@@ -118,7 +118,7 @@ export interface ServiceEvent {
   /**
    * The Node that gets the summary of a burst. Events after the first hundred are combined into one Event of this Node.
    */
-  readonly gatherOn?: string
+  readonly summaryNode?: string
 }
 
 /** A Kubernetes Event about a Node. */

@@ -13,7 +13,7 @@ export interface Community {
 export function parseCommunity(text: string): Result<Community, string> {
   const parts = text.split(":")
   if (parts.length === 2) {
-    const numbers = sections(parts, 16, text)
+    const numbers = parseSections(parts, 16, text)
     if (!numbers.ok) return numbers
     const [a = 0, b = 0] = numbers.value
     return ok({ text: `${a}:${b}`, order: [a * 65_536 + b, 0, 0] })
@@ -23,13 +23,13 @@ export function parseCommunity(text: string): Result<Community, string> {
     return err(
       `invalid community value: invalid marker for large community, expected community to be of format large:<uint32>:<uint32>:<uint32> but got ${quoteGoString(text)} instead`,
     )
-  const numbers = sections(parts.slice(1), 32, text)
+  const numbers = parseSections(parts.slice(1), 32, text)
   if (!numbers.ok) return numbers
   const [a = 0, b = 0, c = 0] = numbers.value
   return ok({ text: `${a}:${b}:${c}`, order: [a, b, c] })
 }
 
-function sections(parts: readonly string[], bits: 16 | 32, text: string): Result<number[], string> {
+function parseSections(parts: readonly string[], bits: 16 | 32, text: string): Result<number[], string> {
   const numbers: number[] = []
   for (const part of parts) {
     const isDecimal = /^\d+$/.test(part)

@@ -67,8 +67,8 @@ export function compileConfiguration(
   }))
   errors.push(...validateEchoMode(finished, sorted.peers, profiles))
   if (errors.length > 0) return err(errors)
-  const forFrr = mode === "frr" || mode === "frr-k8s"
-  const specs = new Map(forFrr ? sorted.peers.map(({ name, spec }) => [name, spec]) : [])
+  const isFrr = mode === "frr" || mode === "frr-k8s"
+  const specs = new Map(isFrr ? sorted.peers.map(({ name, spec }) => [name, spec]) : [])
   return ok({
     pools: new Map(finished.map((pool) => [pool.name, pool])),
     peers: peers.map((peer) => {
@@ -99,7 +99,7 @@ function filterWellTyped<Spec>(
   all: readonly ResourceFacts<Spec>[],
   errors: ValidationError[],
 ): readonly ResourceFacts<Spec>[] {
-  return byName(all).flatMap((resource) => {
+  return sortByName(all).flatMap((resource) => {
     const spec = validateTypes(specSchemas[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
     if (spec.ok) return [{ ...resource, spec: spec.value }]
     for (const { path, rule } of spec.error)
@@ -122,12 +122,12 @@ function readPeersAndReferences(
 ) {
   const found: ValidationError[] = []
   const read = readPeers(peers, namespace, found, profiles, passwordSecrets)
-  const at: PeerReferenceTargets = omitUndefined({
+  const targets: PeerReferenceTargets = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),
   })
-  const references = peers.flatMap((peer) => validatePeerReferences(peer, at))
+  const references = peers.flatMap((peer) => validatePeerReferences(peer, targets))
   errors.push(...[...found, ...references].toSorted((a, b) => compareText(a.object.name, b.object.name)))
   return read
 }
@@ -144,5 +144,5 @@ function* findDuplicateAdvertisements(
 }
 
 const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
-const byName = <T extends { readonly name: string }>(all: readonly T[]): T[] =>
+const sortByName = <T extends { readonly name: string }>(all: readonly T[]): T[] =>
   all.toSorted((a, b) => compareText(a.name, b.name))

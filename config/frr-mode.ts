@@ -14,34 +14,34 @@ type PeerFacts = ResourceFacts<BGPPeerSpec>
 interface PairRule {
   readonly field: keyof BGPPeerSpec
   /** Returns the error message, or undefined if the peers are compatible. `p` sorts after `q`. */
-  readonly broken: (p: BGPPeerSpec, q: BGPPeerSpec) => string | undefined
+  readonly validate: (p: BGPPeerSpec, q: BGPPeerSpec) => string | undefined
 }
 
 /** Returns the key by which FRR identifies a neighbor: its address or interface, and its VRF. The port is ignored. */
-const identity = ({ peerAddress, interface: device, vrf }: BGPPeerSpec): string =>
+const getNeighborKey = ({ peerAddress, interface: device, vrf }: BGPPeerSpec): string =>
   `${peerAddress || device || ""}${vrf ? `-${vrf}` : ""}`
 
 const pairRules: readonly PairRule[] = [
   {
     field: "routerID",
-    broken: ({ routerID: p = "" }, { routerID: q = "" }) =>
+    validate: ({ routerID: p = "" }, { routerID: q = "" }) =>
       p === q
         ? undefined
         : `peer ${p} has RouterID different from ${q}, in FRR mode peers selecting the same node must all have the same RouterID`,
   },
   {
     field: "peerAddress",
-    broken: (p, q) =>
-      identity(p) !== identity(q)
+    validate: (p, q) =>
+      getNeighborKey(p) !== getNeighborKey(q)
         ? undefined
-        : `peer ${identity(p)} already exists, FRR mode doesn't support duplicate BGPPeers selecting the same node`,
+        : `peer ${getNeighborKey(p)} already exists, FRR mode doesn't support duplicate BGPPeers selecting the same node`,
   },
   {
     field: "myASN",
-    broken: (p, q) =>
+    validate: (p, q) =>
       (p.vrf ?? "") !== (q.vrf ?? "") || p.myASN === q.myASN
         ? undefined
-        : `peer ${identity(p)} has myAsn different from ${identity(q)}, in FRR mode peers selecting the same node must have the same myAsn within the same VRF`,
+        : `peer ${getNeighborKey(p)} has myAsn different from ${getNeighborKey(q)}, in FRR mode peers selecting the same node must have the same myAsn within the same VRF`,
   },
 ]
 
@@ -49,9 +49,9 @@ const pairRules: readonly PairRule[] = [
 export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterable<ValidationError> {
   for (const [i, p] of peers.entries())
     for (const q of peers.slice(0, i)) {
-      if (!shareNode(p, q, nodes)) continue
-      for (const { field, broken } of pairRules) {
-        const text = broken(p.spec, q.spec)
+      if (!haveCommonNode(p, q, nodes)) continue
+      for (const { field, validate } of pairRules) {
+        const text = validate(p.spec, q.spec)
         if (text !== undefined) yield { object: { kind: "BGPPeer", name: p.name }, field, text }
       }
     }
@@ -60,12 +60,12 @@ export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterabl
 /** Warns about BGPPeers that connect one node to the same router. The built-in speaker opens a session for each. */
 export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Iterable<BackendWarning> {
   const byRouter = Map.groupBy(peers, ({ spec }) =>
-    identity({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
+    getNeighborKey({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
   )
   byRouter.delete("")
   for (const [router, group] of byRouter)
     for (const [index, peer] of group.entries()) {
-      const other = group.slice(0, index).find((earlier) => shareNode(peer, earlier, nodes))
+      const other = group.slice(0, index).find((earlier) => haveCommonNode(peer, earlier, nodes))
       if (other === undefined) continue
       yield {
         object: { kind: "BGPPeer", name: peer.name },
@@ -77,7 +77,7 @@ export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Itera
 }
 
 /** Returns true if a node matches both peers, or if no nodes are known. */
-function shareNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boolean {
+function haveCommonNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boolean {
   const isSelected = ({ labels }: NodeFacts) =>
     [p, q].every(({ spec }) => isEmptyOrMatchesAny(spec.nodeSelectors ?? [], labels))
   return nodes.length === 0 || nodes.some(isSelected)
@@ -104,7 +104,7 @@ export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDPr
 }
 
 /** The BGPPeer fields that MetalLB omits from an FRRConfiguration. Setting them could make frr-k8s' merge fail. */
-const leftOutByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
+const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 
 /** Annotations that the FRR sidecar supports. An FRRConfiguration has no field for them. */
 const sidecarAnnotations = [`${apiGroup}/med`, `${apiGroup}/as-path-prepend`, `${apiGroup}/ttl-security-hops`]
@@ -122,7 +122,7 @@ export function* findUnsupportedSettings(
   for (const { name, spec, annotations } of peers) {
     const object = { kind: "BGPPeer", name } as const
     if (mode === "frr-k8s")
-      for (const field of leftOutByFrrK8s)
+      for (const field of omittedByFrrK8s)
         if (spec[field])
           yield { object, field, text: `BGPPeer ${name}: ${field} has no effect with ${backendNames[mode]}` }
     yield* findUnsupportedAnnotations(mode, object, annotations)

@@ -2,7 +2,7 @@ import type { LabelSelector } from "./facts.ts"
 
 /** Formatting as by Go's `%q` and `%v`. Users' tools match on error texts, so they must equal MetalLB's. */
 
-const named: Readonly<Record<string, string>> = {
+const namedEscapes: Readonly<Record<string, string>> = {
   "\u0007": "\\a",
   "\b": "\\b",
   "\f": "\\f",
@@ -17,11 +17,11 @@ const named: Readonly<Record<string, string>> = {
 /** Formats a string like Go's `%q`: in double quotes, with non-printable characters escaped. */
 export function quoteGoString(text: string): string {
   let quoted = '"'
-  for (const character of text) quoted += named[character] ?? escaped(character)
+  for (const character of text) quoted += namedEscapes[character] ?? escapeCharacter(character)
   return `${quoted}"`
 }
 
-function escaped(character: string): string {
+function escapeCharacter(character: string): string {
   const code = character.codePointAt(0) ?? 0
   if (character === " " || /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u.test(character)) return character
   if (code < 0x80) return `\\x${code.toString(16).padStart(2, "0")}`
@@ -34,19 +34,19 @@ export const quoteGoList = (texts: readonly string[]): string => `[${texts.map(q
 
 type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
 
-const expressionWith = (print: (text: string) => string, { key, operator, values }: Expression): string =>
+const formatExpressionWith = (print: (text: string) => string, { key, operator, values }: Expression): string =>
   `{${print(key)} ${print(operator)} [${(values ?? []).map(print).join(" ")}]}`
 
-function selectorWith(print: (text: string) => string, selector: LabelSelector): string {
+function formatSelectorWith(print: (text: string) => string, selector: LabelSelector): string {
   const labels = Object.entries(selector.matchLabels ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))
   const map = labels.map(([key, value]) => `${print(key)}:${print(value)}`).join(" ")
-  const expressions = (selector.matchExpressions ?? []).map((expression) => expressionWith(print, expression))
+  const expressions = (selector.matchExpressions ?? []).map((expression) => formatExpressionWith(print, expression))
   return `{map[${map}] [${expressions.join(" ")}]}`
 }
 
 /** Formats a label selector like Go's `%v`: `{map[foo:bar] [{key In [a b]}]}`. */
-export const formatSelector = (selector: LabelSelector): string => selectorWith(String, selector)
+export const formatSelector = (selector: LabelSelector): string => formatSelectorWith(String, selector)
 /** Formats a label selector like Go's `%q`: `{map["foo":"bar"] []}`. */
-export const quoteSelector = (selector: LabelSelector): string => selectorWith(quoteGoString, selector)
+export const quoteSelector = (selector: LabelSelector): string => formatSelectorWith(quoteGoString, selector)
 /** Formats a match expression like Go's `%q`: `{"key" "In" ["a" "b"]}`. */
-export const quoteExpression = (expression: Expression): string => expressionWith(quoteGoString, expression)
+export const quoteExpression = (expression: Expression): string => formatExpressionWith(quoteGoString, expression)

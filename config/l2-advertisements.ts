@@ -33,10 +33,10 @@ export function readL2Advertisements(
   addresses.sort((a, b) => (a.node < b.node ? -1 : 1))
   for (const facts of objects) {
     const { addError, isValid } = collectErrors(errors, "L2Advertisement", facts.name)
-    const advertisement = readOne(facts, nodes, addError)
+    const advertisement = readAdvertisement(facts, nodes, addError)
     const targets = selectPools(facts.spec, pools, addError)
     if (!isValid()) continue
-    const nodeAddresses = new Map([...targets].flatMap((pool) => nodeAddressesIn(pool, addresses)))
+    const nodeAddresses = new Map([...targets].flatMap((pool) => findNodeAddresses(pool, addresses)))
     for (const { name } of targets) {
       const present = attached.get(name)
       if (present !== undefined && !present.some((other) => isEquivalent(other, advertisement)))
@@ -46,7 +46,7 @@ export function readL2Advertisements(
   return attached
 }
 
-const nodeAddressesIn = ({ blocks }: ParsedPool, addresses: readonly { ip: Ip; number: bigint; node: string }[]) =>
+const findNodeAddresses = ({ blocks }: ParsedPool, addresses: readonly { ip: Ip; number: bigint; node: string }[]) =>
   blocks.flatMap((block) => {
     const { first, last } = getPrefixBounds(block)
     const inside = addresses.filter(
@@ -55,7 +55,7 @@ const nodeAddressesIn = ({ blocks }: ParsedPool, addresses: readonly { ip: Ip; n
     return inside.map(({ ip, node }) => [ip, node] as const)
   })
 
-function readOne(
+function readAdvertisement(
   { name, spec, annotations = {} }: L2Facts,
   nodes: readonly NodeFacts[],
   addError: AddError,

@@ -4,9 +4,9 @@ const alphanumerics = "alphanumeric characters, '-', '_' or '.', and must start 
 const namePattern = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"
 const valuePattern = `(${namePattern})?`
 const subdomainPattern = "[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*"
-const isName = new RegExp(`^${namePattern}$`)
-const isValue = new RegExp(`^${valuePattern}$`)
-const isSubdomain = new RegExp(`^${subdomainPattern}$`)
+const nameRegex = new RegExp(`^${namePattern}$`)
+const valueRegex = new RegExp(`^${valuePattern}$`)
+const subdomainRegex = new RegExp(`^${subdomainPattern}$`)
 
 const badName = `name part must consist of ${alphanumerics} (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '${namePattern}')`
 const badValue = `a valid label must be an empty string or consist of ${alphanumerics} (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '${valuePattern}')`
@@ -24,12 +24,12 @@ export function validateLabelKey(key: string): string | undefined {
     if (prefix.length === 0) errors.push("prefix part must be non-empty")
     else {
       if (prefix.length > 253) errors.push("prefix part must be no more than 253 bytes")
-      if (!isSubdomain.test(prefix)) errors.push(badPrefix)
+      if (!subdomainRegex.test(prefix)) errors.push(badPrefix)
     }
   }
   if (name.length === 0) errors.push("name part must be non-empty")
   else if (name.length > 63) errors.push("name part must be no more than 63 bytes")
-  if (!isName.test(name)) errors.push(badName)
+  if (!nameRegex.test(name)) errors.push(badName)
   return errors.length > 0 ? errors.join("; ") : undefined
 }
 
@@ -37,6 +37,6 @@ export function validateLabelKey(key: string): string | undefined {
 export function validateLabelValue(value: string): string | undefined {
   const errors: string[] = []
   if (value.length > 63) errors.push("must be no more than 63 bytes")
-  if (!isValue.test(value)) errors.push(badValue)
+  if (!valueRegex.test(value)) errors.push(badValue)
   return errors.length > 0 ? errors.join("; ") : undefined
 }

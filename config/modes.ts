@@ -22,7 +22,7 @@ type ModeRule = (facts: ConfigurationFacts) => Iterable<ValidationError>
 interface RefusedField {
   readonly field: keyof BGPPeerSpec
   readonly description: string
-  readonly set?: (spec: BGPPeerSpec) => boolean
+  readonly isSet?: (spec: BGPPeerSpec) => boolean
 }
 
 const refusedByMetalLB: readonly RefusedField[] = [
@@ -30,7 +30,7 @@ const refusedByMetalLB: readonly RefusedField[] = [
   {
     field: "keepaliveTime",
     description: "keepalive-time set",
-    set: ({ keepaliveTime }) => keepaliveTime !== undefined && parseDurationMs(keepaliveTime) !== 0,
+    isSet: ({ keepaliveTime }) => keepaliveTime !== undefined && parseDurationMs(keepaliveTime) !== 0,
   },
   { field: "vrf", description: "vrf set" },
   { field: "connectTime", description: "connect time set" },
@@ -48,7 +48,7 @@ const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
   any: [],
   frr: [validateFrrPeers],
   "frr-k8s": [validateFrrPeers],
-  "metallb-native": [refusedFields(refusedByMetalLB), bfdProfiles, ipv6Pools, largeCommunities],
+  "metallb-native": [rejectFields(refusedByMetalLB), rejectBfdProfiles, rejectIpv6Pools, rejectLargeCommunities],
 }
 
 /** Returns the errors for settings that this BGP backend does not support. */
@@ -59,11 +59,11 @@ export const validateForMode = (mode: BgpMode, facts: ConfigurationFacts): Valid
 export const findModeWarnings = (mode: BgpMode, facts: ConfigurationFacts): readonly BackendWarning[] =>
   mode === "frr" || mode === "frr-k8s" ? [...findUnsupportedSettings(mode, facts)] : [...findDuplicatePeers(facts)]
 
-function refusedFields(fields: readonly RefusedField[]): ModeRule {
+function rejectFields(fields: readonly RefusedField[]): ModeRule {
   return function* ({ peers }) {
     for (const { name, spec } of peers)
-      for (const { field, description, set = () => Boolean(spec[field]) } of fields)
-        if (set(spec))
+      for (const { field, description, isSet = () => Boolean(spec[field]) } of fields)
+        if (isSet(spec))
           yield {
             object: { kind: "BGPPeer", name },
             field,
@@ -72,13 +72,13 @@ function refusedFields(fields: readonly RefusedField[]): ModeRule {
   }
 }
 
-function* bfdProfiles({ bfdProfiles = [] }: ConfigurationFacts): Iterable<ValidationError> {
+function* rejectBfdProfiles({ bfdProfiles = [] }: ConfigurationFacts): Iterable<ValidationError> {
   const [first] = bfdProfiles
   if (first !== undefined) yield { object: { kind: "BFDProfile", name: first.name }, text: "bfd profiles section set" }
 }
 
 /** Rejects IPv6 pools that a BGPAdvertisement selects. Layer 2 can announce IPv6 in any mode. */
-function* ipv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<ValidationError> {
+function* rejectIpv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<ValidationError> {
   const selected = pools.filter(({ name, labels }) =>
     bgpAdvertisements.some(({ spec: { ipAddressPools = [], ipAddressPoolSelectors = [] } }) => {
       if (ipAddressPools.length + ipAddressPoolSelectors.length === 0) return true
@@ -96,11 +96,11 @@ function* ipv6Pools({ pools, bgpAdvertisements }: ConfigurationFacts): Iterable<
 }
 
 /** Rejects large communities. Malformed communities are reported elsewhere. */
-function* largeCommunities({ bgpAdvertisements, communities }: ConfigurationFacts): Iterable<ValidationError> {
-  const large = (text: string) => text.startsWith("large:") && parseCommunity(text).ok
+function* rejectLargeCommunities({ bgpAdvertisements, communities }: ConfigurationFacts): Iterable<ValidationError> {
+  const isLarge = (text: string) => text.startsWith("large:") && parseCommunity(text).ok
   const only = "native BGP mode only supports legacy communities"
   for (const { name, spec } of bgpAdvertisements)
-    for (const text of (spec.communities ?? []).filter(large))
+    for (const text of (spec.communities ?? []).filter(isLarge))
       yield {
         object: { kind: "BGPAdvertisement", name },
         field: "communities",
@@ -108,7 +108,7 @@ function* largeCommunities({ bgpAdvertisements, communities }: ConfigurationFact
       }
   for (const { name, spec } of communities)
     for (const { name: alias = "", value = "" } of spec.communities ?? []) {
-      if (!large(value)) continue
+      if (!isLarge(value)) continue
       const text = `${only}, BGP community CR ${quoteGoString(name)} has non legacy community {${quoteGoString(alias)} ${quoteGoString(value)}}`
       yield { object: { kind: "Community", name }, field: "communities", text }
     }

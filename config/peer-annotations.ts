@@ -11,7 +11,7 @@ import type { Peer, PeerImportSettings, PeerSession } from "./snapshot.ts"
 type Annotations = Readonly<Record<string, string>>
 
 /** The settings that come from a BGPPeer's annotations. */
-export type PeerAnnotationSettings = Pick<Peer, "passwordUnread"> &
+export type PeerAnnotationSettings = Pick<Peer, "isPasswordUnread"> &
   Pick<PeerSession, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
 
 const field = "metadata.annotations"
@@ -45,16 +45,16 @@ function readListening(
   { interface: device }: BGPPeerSpec,
   addError: AddError,
 ): Pick<PeerSession, "passive" | "listenPort"> {
-  const passive = readBoolean(annotations, `${apiGroup}/passive`, addError)
+  const isPassive = readBoolean(annotations, `${apiGroup}/passive`, addError)
   const port = readIntegerAnnotation(annotations, `${apiGroup}/listen-port`, { from: 1, to: 65_535 }, addError)
-  const listens = passive || port !== undefined
-  if (listens && device) {
+  const isListening = isPassive || port !== undefined
+  if (isListening && device) {
     addError(
       field,
       `${apiGroup}/passive and ${apiGroup}/listen-port need a peerAddress, because inbound connections are matched by address`,
     )
   }
-  return omitUndefined({ passive: passive || undefined, listenPort: listens ? (port ?? bgpPort) : undefined })
+  return omitUndefined({ passive: isPassive || undefined, listenPort: isListening ? (port ?? bgpPort) : undefined })
 }
 
 function readBoolean(annotations: Annotations, name: string, addError: AddError): boolean {
@@ -73,12 +73,12 @@ function readAuthentication(
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
   addError: AddError,
-): Pick<PeerAnnotationSettings, "authentication" | "passwordUnread"> {
+): Pick<PeerAnnotationSettings, "authentication" | "isPasswordUnread"> {
   const secret = annotations[`${apiGroup}/tcp-ao-secret`]
   const range = { from: 0, to: 255 }
   const sendId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-key-id`, range, addError)
   const receiveId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-receive-key-id`, range, addError)
-  const algorithm = oneOf(algorithms, annotations, `${apiGroup}/tcp-ao-algorithm`, addError)
+  const algorithm = readEnum(algorithms, annotations, `${apiGroup}/tcp-ao-algorithm`, addError)
   if (secret === undefined) {
     const unexpected = Object.keys(annotations).find((name) => name.startsWith(`${apiGroup}/tcp-ao-`))
     if (unexpected !== undefined) addError(field, `${unexpected} has no effect without ${apiGroup}/tcp-ao-secret`)
@@ -92,13 +92,13 @@ function readAuthentication(
     addError(field, `${apiGroup}/tcp-ao-secret and a password are both set: use only one of them`)
   }
   const key = secrets?.find(({ name }) => name === secret)?.password
-  if (key === undefined) return { passwordUnread: true }
+  if (key === undefined) return { isPasswordUnread: true }
   if (sendId === undefined) return {}
   return { authentication: { key, algorithm, sendId, receiveId: receiveId ?? sendId } }
 }
 
 /** Reads an annotation that must be one of `values`. The first is the default. */
-function oneOf<T extends string>(
+function readEnum<T extends string>(
   values: readonly [T, ...T[]],
   annotations: Annotations,
   name: string,
@@ -136,7 +136,7 @@ function readImport(
     { from: 1, to: maxImportLimit },
     addError,
   )
-  const beyondMaximum = oneOf(actions, annotations, `${apiGroup}/import-maximum-action`, addError)
+  const beyondMaximum = readEnum(actions, annotations, `${apiGroup}/import-maximum-action`, addError)
   const table = readIntegerAnnotation(annotations, `${apiGroup}/import-table`, { from: 1, to: 4_294_967_295 }, addError)
   if (table !== undefined && hostTables.has(table)) {
     addError(field, `invalid ${apiGroup}/import-table "${table}": that table is reserved`)

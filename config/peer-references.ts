@@ -17,26 +17,26 @@ export interface PeerReferenceTargets {
 }
 
 /** The message for an unusable Secret. It is transient if the Secret does not exist yet. */
-type SecretError = Pick<ValidationError, "text" | "transient">
+type SecretError = Pick<ValidationError, "text" | "isTransient">
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
-export function validatePeerReferences(peer: PeerFacts, at: PeerReferenceTargets): ValidationError[] {
+export function validatePeerReferences(peer: PeerFacts, targets: PeerReferenceTargets): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
-  const secret = validatePasswordSecret(peer, at)
+  const secret = validatePasswordSecret(peer, targets)
   if (secret !== undefined) {
     const text = `parsing peer ${peer.name} ${secret.text}\nfailed to parse peer ${peer.name} password secret`
-    errors.push(omitUndefined({ object, field: "passwordSecret", text, transient: secret.transient }))
+    errors.push(omitUndefined({ object, field: "passwordSecret", text, isTransient: secret.isTransient }))
   }
-  const key = validateKeySecret(peer, at)
+  const key = validateKeySecret(peer, targets)
   if (key !== undefined) {
     const text = `parsing peer ${peer.name} ${key.text}`
-    errors.push(omitUndefined({ object, field: "metadata.annotations", text, transient: key.transient }))
+    errors.push(omitUndefined({ object, field: "metadata.annotations", text, isTransient: key.isTransient }))
   }
   const profile = peer.spec.bfdProfile ?? ""
-  if (profile !== "" && at.profiles !== undefined && !at.profiles.has(profile)) {
+  if (profile !== "" && targets.profiles !== undefined && !targets.profiles.has(profile)) {
     const text = `peer ${peer.name} referencing non existing bfd profile ${profile}`
-    errors.push({ object, field: "bfdProfile", text, transient: true })
+    errors.push({ object, field: "bfdProfile", text, isTransient: true })
   }
   return errors
 }
@@ -46,15 +46,15 @@ function validateKeySecret(
   { annotations }: PeerFacts,
   { namespace, secrets }: PeerReferenceTargets,
 ): SecretError | undefined {
-  const wanted = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
-  if (wanted === "" || secrets === undefined) return undefined
-  const description = `${apiGroup}/tcp-ao-secret ${quoteGoString(namespace)}/${quoteGoString(wanted)}`
-  const secret = secrets.find((candidate) => candidate.name === wanted)
-  if (secret === undefined) return { text: `${description}: there is no such Secret`, transient: true }
+  const secretName = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
+  if (secretName === "" || secrets === undefined) return undefined
+  const description = `${apiGroup}/tcp-ao-secret ${quoteGoString(namespace)}/${quoteGoString(secretName)}`
+  const secret = secrets.find((candidate) => candidate.name === secretName)
+  if (secret === undefined) return { text: `${description}: there is no such Secret`, isTransient: true }
   if (secret.type !== "kubernetes.io/basic-auth")
     return { text: `${description}: its type must be "kubernetes.io/basic-auth"` }
   if (secret.password === undefined) return { text: `${description}: it has no key "password"` }
-  if (secret.password.holds("")) return { text: `${description}: the key "password" must not be empty` }
+  if (secret.password.equals("")) return { text: `${description}: the key "password" must not be empty` }
   return undefined
 }
 
@@ -62,16 +62,16 @@ function validatePasswordSecret(
   { name, spec }: PeerFacts,
   { namespace, secrets }: PeerReferenceTargets,
 ): SecretError | undefined {
-  const wanted = spec.passwordSecret?.name ?? ""
+  const secretName = spec.passwordSecret?.name ?? ""
   // Setting both `password` and `passwordSecret` is reported elsewhere.
-  if (wanted === "" || secrets === undefined || spec.password) return undefined
-  const secret = secrets.find((candidate) => candidate.name === wanted)
+  if (secretName === "" || secrets === undefined || spec.password) return undefined
+  const secret = secrets.find((candidate) => candidate.name === secretName)
   if (secret === undefined)
     return {
       text: `secret ref not found for peer config ${quoteGoString(namespace)}/${quoteGoString(name)}`,
-      transient: true,
+      isTransient: true,
     }
-  const location = `${quoteGoString(namespace)}/${quoteGoString(wanted)}`
+  const location = `${quoteGoString(namespace)}/${quoteGoString(secretName)}`
   if (secret.type !== "kubernetes.io/basic-auth")
     return { text: `secret type mismatch on ${location}, type "kubernetes.io/basic-auth" is expected ` }
   if (secret.password === undefined) return { text: `password not specified in the secret ${location}` }

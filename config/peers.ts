@@ -22,8 +22,8 @@ export function readPeers(
 ): Peer[] {
   return peers.flatMap((facts) => {
     const { addError, isValid } = collectErrors(errors, "BGPPeer", facts.name)
-    const ofPeer: AddError = (field, text) => addError(field, `parsing peer ${facts.name} ${text}`)
-    const peer = readPeer(facts, namespace, ofPeer, secrets)
+    const addPeerError: AddError = (field, text) => addError(field, `parsing peer ${facts.name} ${text}`)
+    const peer = readPeer(facts, namespace, addPeerError, secrets)
     const { bfdProfile } = facts.spec
     if (!isValid() || peer === undefined) return []
     const bfd = bfdProfile ? profiles.get(bfdProfile) : undefined
@@ -51,15 +51,15 @@ function readPeer(
   if (peerAddress === "" && device === "") addError("peerAddress", "peer has no Address or Interface specified")
   if (peerAddress !== "" && device !== "") addError("interface", "peer has both Address and Interface specified")
   const timers = readPeerTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
-  const ip = (field: "peerAddress" | "routerID" | "sourceAddress", label: string): Ip | undefined => {
+  const readIp = (field: "peerAddress" | "routerID" | "sourceAddress", label: string): Ip | undefined => {
     const text = spec[field] ?? ""
     const parsed = parseIp(text)
     if (text !== "" && parsed === undefined) addError(field, `invalid ${label} ${quoteGoString(text)}`)
     return parsed
   }
-  const address = ip("peerAddress", "BGPPeer address")
-  const routerId = ip("routerID", "router ID")
-  const sourceAddress = ip("sourceAddress", "source IP")
+  const address = readIp("peerAddress", "BGPPeer address")
+  const routerId = readIp("routerID", "router ID")
+  const sourceAddress = readIp("sourceAddress", "source IP")
   checkNodeSelectors(name, nodeSelectors, addError)
   if (spec.password && spec.passwordSecret?.name)
     addError(
@@ -68,8 +68,8 @@ function readPeer(
     )
 
   const connectSeconds = readConnectSeconds(spec, addError)
-  const { passwordUnread, ...extras } = readPeerAnnotations(annotations, spec, secrets, addError)
-  const password = passwordOf(spec, secrets)
+  const { isPasswordUnread, ...extras } = readPeerAnnotations(annotations, spec, secrets, addError)
+  const password = getPassword(spec, secrets)
   if (address === undefined && device === "") return undefined
   const session: PeerSession = omitUndefined({
     // `localASN` replaces `myASN` in the OPEN and in AS paths, like FRR's `local-as … no-prepend replace-as`.
@@ -85,7 +85,7 @@ function readPeer(
     vrf: spec.vrf || undefined,
     routerId,
     // An empty password in a Secret turns TCP MD5 off, as in MetalLB.
-    password: typeof password === "object" && password.holds("") ? undefined : password,
+    password: typeof password === "object" && password.equals("") ? undefined : password,
     // An unnumbered session carries IPv4 routes with an IPv6 next hop (RFC 8950), as in FRR.
     families: spec.dualStackAddressFamily === true || device !== "" ? ["ipv4", "ipv6"] : undefined,
     gracefulRestart: spec.enableGracefulRestart === true ? { seconds: restartSeconds } : undefined,
@@ -95,7 +95,7 @@ function readPeer(
     name,
     nodeSelectors,
     session,
-    passwordUnread: passwordUnread ?? ((password === undefined && Boolean(spec.passwordSecret?.name)) || undefined),
+    isPasswordUnread: isPasswordUnread ?? ((password === undefined && Boolean(spec.passwordSecret?.name)) || undefined),
     multihop: spec.ebgpMultiHop || undefined,
   })
 }
@@ -106,8 +106,8 @@ const restartSeconds = 120
 const isDynamic = (text: string): text is "internal" | "external" => text === "internal" || text === "external"
 
 function checkNodeSelectors(name: string, selectors: NonNullable<BGPPeerSpec["nodeSelectors"]>, addError: AddError) {
-  const repeat = findDuplicateSelector(selectors, "nodeSelectors")
-  if (repeat !== undefined) addError("nodeSelectors", repeat)
+  const duplicate = findDuplicateSelector(selectors, "nodeSelectors")
+  if (duplicate !== undefined) addError("nodeSelectors", duplicate)
   for (const selector of selectors) {
     const error = describeInvalidSelector(selector)
     if (error !== undefined) addError("nodeSelectors", `${error}\nfailed to convert peer ${name} node selector`)
@@ -115,7 +115,7 @@ function checkNodeSelectors(name: string, selectors: NonNullable<BGPPeerSpec["no
 }
 
 /** Returns the TCP MD5 password. As in MetalLB, the Secret is read from the peer's namespace, whatever the reference says. */
-function passwordOf(
+function getPassword(
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
 ): string | SecretText | undefined {

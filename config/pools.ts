@@ -28,11 +28,11 @@ export function readPools(
   const taken: ClaimedBlock[] = []
   for (const facts of pools) {
     const { addError, isValid } = collectErrors(errors, "IPAddressPool", facts.name)
-    const draft = readPool(facts, namespaces, (field, text) =>
-      addError(field, `parsing address pool ${facts.name}: ${text}`),
+    const draft = readPool(facts, namespaces, (toFieldPath, text) =>
+      addError(toFieldPath, `parsing address pool ${facts.name}: ${text}`),
     )
     if (drafts.has(facts.name)) addError("name", `duplicate definition of pool ${quoteGoString(facts.name)}`)
-    for (const block of draft.blocks) claim(block, facts.name, taken, addError)
+    for (const block of draft.blocks) claimBlock(block, facts.name, taken, addError)
     if (isValid()) drafts.set(facts.name, draft)
   }
   return drafts
@@ -103,16 +103,16 @@ export function parseAddressRange(text: string): Result<readonly Prefix[], strin
     const prefix = parsePrefix(text)
     return prefix ? ok([prefix]) : err(`invalid CIDR ${quoteGoString(text)}`)
   }
-  const error = (problem: string) => err(`invalid IP range ${quoteGoString(text)}: ${problem}`)
+  const fail = (problem: string) => err(`invalid IP range ${quoteGoString(text)}: ${problem}`)
   const [from, to] = [text.slice(0, dash), text.slice(dash + 1)]
   const start = parseIp(from.trim())
-  if (start === undefined) return error(`invalid start IP ${quoteGoString(from)}`)
+  if (start === undefined) return fail(`invalid start IP ${quoteGoString(from)}`)
   const end = parseIp(to.trim())
-  if (end === undefined) return error(`invalid end IP ${quoteGoString(to)}`)
+  if (end === undefined) return fail(`invalid end IP ${quoteGoString(to)}`)
   if (start.includes(":") !== end.includes(":"))
-    return error(`start IP ${quoteGoString(start)} and end IP ${quoteGoString(end)} are of different families`)
+    return fail(`start IP ${quoteGoString(start)} and end IP ${quoteGoString(end)} are of different families`)
   const blocks = rangeToPrefixes(start, end)
-  return blocks ? ok(blocks) : error(`start IP ${quoteGoString(start)} is after the end IP ${quoteGoString(end)}`)
+  return blocks ? ok(blocks) : fail(`start IP ${quoteGoString(start)} is after the end IP ${quoteGoString(end)}`)
 }
 
 function readAllocation(
@@ -123,16 +123,17 @@ function readAllocation(
 ): PoolServiceAllocation | undefined {
   if (spec === undefined) return undefined
   const { namespaces: named = [], namespaceSelectors = [], serviceSelectors = [] } = spec
-  const field = (name: string) => `serviceAllocation.${name}`
-  if (findDuplicate(named) !== undefined) addError(field("namespaces"), "duplicate definition in namespaces field")
+  const toFieldPath = (name: string) => `serviceAllocation.${name}`
+  if (findDuplicate(named) !== undefined)
+    addError(toFieldPath("namespaces"), "duplicate definition in namespaces field")
   const check = (name: string, problem: string, selectors: readonly LabelSelector[]) => {
-    const repeat = findDuplicateSelector(selectors, name)
-    if (repeat !== undefined) addError(field(name), repeat)
+    const duplicate = findDuplicateSelector(selectors, name)
+    if (duplicate !== undefined) addError(toFieldPath(name), duplicate)
     for (const selector of selectors) {
       const error = validateSelector(selector)
       if (error === undefined) continue
       addError(
-        field(name),
+        toFieldPath(name),
         `${error}\ninvalid ${problem} label selector ${formatSelector(selector)} in ip pool ${pool}`,
       )
     }
@@ -143,11 +144,11 @@ function readAllocation(
     .filter(({ labels }) => matchesAnySelector(namespaceSelectors, labels))
     .map(({ name }) => name)
   // An empty `serviceAllocation` matches every Service, and takes precedence over pools without one.
-  const everything = named.length + namespaceSelectors.length + serviceSelectors.length === 0
+  const isUnrestricted = named.length + namespaceSelectors.length + serviceSelectors.length === 0
   return {
     priority: spec.priority ?? 0,
     namespaces: new Set([...named, ...selected]),
-    serviceSelectors: everything ? [{}] : serviceSelectors,
+    serviceSelectors: isUnrestricted ? [{}] : serviceSelectors,
   }
 }
 
@@ -159,7 +160,7 @@ interface ClaimedBlock {
 }
 
 /** Records a block in `taken`, and adds an error if it overlaps an earlier block of any pool. */
-function claim(block: Prefix, pool: string, taken: ClaimedBlock[], addError: AddError): void {
+function claimBlock(block: Prefix, pool: string, taken: ClaimedBlock[], addError: AddError): void {
   const { first, last } = getPrefixBounds(block)
   const other = taken.find((t) => t.block.family === block.family && t.first <= last && first <= t.last)
   if (other !== undefined)

@@ -15,7 +15,7 @@ export class SecretText {
     return this.#text
   }
 
-  holds(text: string): boolean {
+  equals(text: string): boolean {
     return this.#text === text
   }
 

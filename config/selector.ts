@@ -12,7 +12,8 @@ type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
 
 /** Returns true if the labels satisfy all terms of the selector. */
 export function matchesSelector(selector: LabelSelector, labels: Labels): boolean {
-  for (const [key, value] of Object.entries(selector.matchLabels ?? {})) if (own(labels, key) !== value) return false
+  for (const [key, value] of Object.entries(selector.matchLabels ?? {}))
+    if (getLabel(labels, key) !== value) return false
   return (selector.matchExpressions ?? []).every((expression) => matchesExpression(expression, labels))
 }
 
@@ -21,7 +22,7 @@ export const matchesAnySelector = (selectors: readonly LabelSelector[], labels: 
   selectors.some((selector) => matchesSelector(selector, labels))
 
 function matchesExpression({ key, operator, values = [] }: Expression, labels: Labels): boolean {
-  const value = own(labels, key)
+  const value = getLabel(labels, key)
   switch (operator) {
     case "In":
       return value !== undefined && values.includes(value)
@@ -47,11 +48,12 @@ export function formatKubectlSelector({ matchLabels = {}, matchExpressions = [] 
   return [...labels.sort(), ...others].join(",")
 }
 
-const own = (labels: Labels, key: string): string | undefined => (Object.hasOwn(labels, key) ? labels[key] : undefined)
+const getLabel = (labels: Labels, key: string): string | undefined =>
+  Object.hasOwn(labels, key) ? labels[key] : undefined
 
 /** Returns Kubernetes' error message for an invalid selector, or undefined if it is valid. */
 export function validateSelector(selector: LabelSelector): string | undefined {
-  for (const [key, value] of Object.entries(selector.matchLabels ?? {}).sort(byKey)) {
+  for (const [key, value] of Object.entries(selector.matchLabels ?? {}).sort(compareKeys)) {
     const error = validateRequirement(key, "=", [value])
     if (error !== undefined) return error
   }
@@ -66,17 +68,17 @@ export function validateSelector(selector: LabelSelector): string | undefined {
 
 function validateRequirement(key: string, operator: string, values: readonly string[]): string | undefined {
   const errors: string[] = []
-  const inKey = validateLabelKey(key)
-  if (inKey !== undefined) errors.push(`key: Invalid value: ${quoteGoString(key)}: ${inKey}`)
+  const keyError = validateLabelKey(key)
+  if (keyError !== undefined) errors.push(`key: Invalid value: ${quoteGoString(key)}: ${keyError}`)
   const list = JSON.stringify(values)
   if ((operator === "In" || operator === "NotIn") && values.length === 0)
     errors.push(`values: Invalid value: ${list}: for 'in', 'notin' operators, values set can't be empty`)
   if ((operator === "Exists" || operator === "DoesNotExist") && values.length > 0)
     errors.push(`values: Invalid value: ${list}: values set must be empty for exists and does not exist`)
   for (const [index, value] of values.entries()) {
-    const inValue = validateLabelValue(value)
-    if (inValue !== undefined)
-      errors.push(`values[${index}][${key}]: Invalid value: ${quoteGoString(value)}: ${inValue}`)
+    const valueError = validateLabelValue(value)
+    if (valueError !== undefined)
+      errors.push(`values[${index}][${key}]: Invalid value: ${quoteGoString(value)}: ${valueError}`)
   }
   return errors.length > 1 ? `[${errors.join(", ")}]` : errors[0]
 }
@@ -122,12 +124,13 @@ export function canonicalizeSelector(selector: LabelSelector): string {
     else requirements.push([key, operator === "Exists" ? key : `!${key}`])
   }
   return requirements
-    .sort(byKey)
+    .sort(compareKeys)
     .map(([, text]) => text)
     .join(",")
 }
 
-const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : a > b ? 1 : 0)
+const compareKeys = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number =>
+  a < b ? -1 : a > b ? 1 : 0
 
 /** Returns true if any selector matches, or if the list is empty. */
 export const isEmptyOrMatchesAny = (selectors: readonly LabelSelector[], labels: Labels): boolean =>

@@ -83,7 +83,7 @@ export interface Peer {
   readonly nodeSelectors: readonly LabelSelector[]
   readonly session: PeerSession
   /** Set if the password or key is in a Secret that was not read. The session must not start then. */
-  readonly passwordUnread?: true
+  readonly isPasswordUnread?: true
   /** Set if the BGPPeer has `ebgpMultiHop`. */
   readonly multihop?: true
   /** The peer's BFD profile, if it uses BFD (RFC 5882). */

@@ -4,7 +4,7 @@ export interface ValidationError {
   readonly field?: string
   readonly text: string
   /** Set if a referenced object is missing. The error goes away when that object is created. */
-  readonly transient?: true
+  readonly isTransient?: true
   /** Name of the conflicting object of the same kind. */
   readonly other?: string
 }
@@ -33,7 +33,7 @@ export function collectErrors(
   const before = into.length
   return {
     addError: (field, text, more) =>
-      void into.push({ object: { kind, name }, field, text, ...(more === "transient" ? { transient: true } : more) }),
+      void into.push({ object: { kind, name }, field, text, ...(more === "transient" ? { isTransient: true } : more) }),
     isValid: () => into.length === before,
   }
 }

@@ -4,7 +4,7 @@ import type { ClusterApi } from "../config/cluster-api.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import type { Cluster } from "../kubernetes/client/cluster.ts"
 import { type Election, startLeaderElection } from "../kubernetes/client/lease.ts"
-import { mayHoldLease } from "../kubernetes/client/lease-access.ts"
+import { checkLeasePermission } from "../kubernetes/client/lease-access.ts"
 import { sleep, systemClock } from "../kubernetes/client/time.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
@@ -67,7 +67,7 @@ export function createLeadership(
     }
     const allowed = await checkLeaseAccess(cluster, namespace, ending.signal, log)
     if (ending.signal.aborted) return
-    if (!allowed.yes) {
+    if (!allowed.isAllowed) {
       isStandalone = true
       log.warn(
         `access to the Lease ${namespace}/${leaseName} is forbidden, so leader election is off. Run one replica, or grant get, ` +
@@ -104,7 +104,7 @@ export function createLeadership(
   return {
     role: () => role,
     lease: () => (election === undefined ? undefined : leaseName),
-    leading: () => isStandalone || (election?.leading() ?? false),
+    leading: () => isStandalone || (election?.isLeader() ?? false),
     notReady: () =>
       election?.isForbidden()
         ? `this controller cannot lead without the rights to get, create and update the Lease ${namespace}/${leaseName}`
@@ -139,17 +139,17 @@ export function restrictToLeader(api: ClusterApi, leading: () => boolean): Clust
     reportConfiguration(report) {
       if (leading()) api.reportConfiguration(report)
     },
-    desiredServiceStatuses: (desired) => api.desiredServiceStatuses(desired),
-    desiredSessionStates: (desired) => api.desiredSessionStates(desired),
-    desiredServiceConditions(desired) {
-      if (leading()) api.desiredServiceConditions(desired)
+    setDesiredServiceStatuses: (desired) => api.setDesiredServiceStatuses(desired),
+    setDesiredSessionStates: (desired) => api.setDesiredSessionStates(desired),
+    setDesiredServiceConditions(desired) {
+      if (leading()) api.setDesiredServiceConditions(desired)
     },
     reportServices: (report) => api.reportServices(report),
     reportSilentNodes: (report) => api.reportSilentNodes(report),
-    desiredPodReadiness(node, readiness) {
-      if (leading()) api.desiredPodReadiness(node, readiness)
+    setDesiredPodReadiness(node, readiness) {
+      if (leading()) api.setDesiredPodReadiness(node, readiness)
     },
-    kubeletRenewed: (node) => api.kubeletRenewed(node),
+    readKubeletRenewTime: (node) => api.readKubeletRenewTime(node),
     checkConnection: () => api.checkConnection(),
     clearDesiredState: () => api.clearDesiredState(),
   }
@@ -158,9 +158,9 @@ export function restrictToLeader(api: ClusterApi, leading: () => boolean): Clust
 /** Checks access to the Lease. Retries until the API server responds. */
 async function checkLeaseAccess(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
   for (let hasLogged = false; ; hasLogged = true) {
-    const response = await mayHoldLease(cluster, { namespace, name: leaseName }, signal)
+    const response = await checkLeasePermission(cluster, { namespace, name: leaseName }, signal)
     if (response.ok) return response.value
-    if (signal.aborted) return { yes: false, reason: "stopped" } as const
+    if (signal.aborted) return { isAllowed: false, reason: "stopped" } as const
     if (!hasLogged) log.warn("cannot check access to the Lease", { op: "leaderElection", reason: response.error })
     await sleep(systemClock, accessRetryMs, signal)
   }
@@ -173,7 +173,7 @@ async function checkLeaseAccess(cluster: Cluster, namespace: string, signal: Abo
 async function waitForLeaseAccess(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
   for (let waitMs = accessRetryMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxAccessRetryMs)) {
     await sleep(systemClock, waitMs, signal)
-    if (!signal.aborted && (await checkLeaseAccess(cluster, namespace, signal, log)).yes) return !signal.aborted
+    if (!signal.aborted && (await checkLeaseAccess(cluster, namespace, signal, log)).isAllowed) return !signal.aborted
   }
   return false
 }

@@ -73,7 +73,7 @@ export function startWebhooks(
   const handlers = createWebhooks({ cluster, namespace, mode: bgpMode, log })
   const headOf = ({ method, path, header }: RequestHead) => ({ method, path, contentType: header("content-type") })
   const measured = instrumentWebhooks(
-    (request) => handlers.answer({ ...headOf(request), body: request.body }),
+    (request) => handlers.handle({ ...headOf(request), body: request.body }),
     (head) => handlers.refuseByHead(headOf(head)),
   )
   const use = webhookPort(context, measured)

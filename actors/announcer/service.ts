@@ -159,7 +159,7 @@ const createEventRecorder =
       reason,
       message,
       component: "metallb-speaker",
-      gatherOn: view.nodeName,
+      summaryNode: view.nodeName,
     })
   }
 

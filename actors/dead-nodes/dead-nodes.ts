@@ -169,7 +169,7 @@ function onNodeChanged(state: DeadNodesState, name: string, node: NodeFacts | un
   // The node was NotReady and has recovered.
   const isBack = before !== undefined && isNotReady(before) && node !== undefined && !isNotReady(node)
   if (!isBack) return
-  if (fenced.delete(name)) config.api.desiredPodReadiness(name, "as-they-are")
+  if (fenced.delete(name)) config.api.setDesiredPodReadiness(name, "restored")
   // Earlier reports of this node are obsolete.
   for (const [speaker, { report, ...stored }] of reports) {
     const silentForMs = new Map([...report.silentForMs].filter(([silent]) => silent !== name))
@@ -303,7 +303,9 @@ function readLease({ leases, config }: DeadNodesState, node: string, nowMs: numb
   const known = leases.get(node)
   if (known !== undefined && nowMs - known.readMs < readLeaseEveryMs) return
   leases.set(node, { isRenewed: false, ...known, readMs: nowMs })
-  void config.api.kubeletRenewed(node).then((renewed) => context.send(context.self, { kind: "lease", node, renewed }))
+  void config.api
+    .readKubeletRenewTime(node)
+    .then((renewed) => context.send(context.self, { kind: "lease", node, renewed }))
 }
 
 function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict, context: Context<Message>): void {
@@ -314,7 +316,7 @@ function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict,
   context.log.warn("a node is dead", { event: "nodeDead", node, reason, fence: config.shouldFence })
   if (!config.shouldFence) return
   fenced.add(node)
-  config.api.desiredPodReadiness(node, "not-ready")
+  config.api.setDesiredPodReadiness(node, "not-ready")
 }
 
 const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeDeadNodeReason).join("; ")
@@ -344,7 +346,7 @@ function markAlive(state: DeadNodesState, node: string, verdict: DeadNodeVerdict
   }
   state.returns++
   context.log.warn("a node that was declared dead has recovered", { event: "nodeAlive", node, reason })
-  if (fenced.delete(node)) config.api.desiredPodReadiness(node, "as-they-are")
+  if (fenced.delete(node)) config.api.setDesiredPodReadiness(node, "restored")
   if (!hasEvent) return
   const message = `${reason}; its Pods receive requests again`
   config.api.recordNodeEvent({ node, type: "Normal", reason: "NodeAlive", message, component })

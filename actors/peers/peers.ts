@@ -30,7 +30,7 @@ import { summarizeSessionStates, type SessionStates, buildSessionStates } from "
 
 export interface PeersConfig {
   readonly nodeName: string
-  readonly api: Pick<ClusterApi, "desiredSessionStates" | "reportConfiguration" | "recordNodeEvent">
+  readonly api: Pick<ClusterApi, "setDesiredSessionStates" | "reportConfiguration" | "recordNodeEvent">
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
   readonly reports: ActorRef<ReportsCommand>
@@ -270,6 +270,6 @@ const statesOf = ({ desired: { header: peers }, bgp, watched, bfd }: PeersState)
 function writeSessionStates(state: PeersState): PeersState {
   const sessions = statesOf(state)
   const { api, nodeName } = state.config
-  if (sessions !== undefined) api.desiredSessionStates({ nodeName, sessions })
+  if (sessions !== undefined) api.setDesiredSessionStates({ nodeName, sessions })
   return { ...state, written: sessions, writeInMs: undefined }
 }

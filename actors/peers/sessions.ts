@@ -24,7 +24,7 @@ export function selectDesiredPeers(
       .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, labels))
       .map((peer) => (secrets === "speaker" ? withText(peer) : withReference(peer)))
       // Skip a peer whose password cannot be read, so that its session never starts unauthenticated.
-      .filter(({ passwordUnread }) => passwordUnread !== true)
+      .filter(({ isPasswordUnread }) => isPasswordUnread !== true)
       .map((peer) =>
         omitUndefined({
           name: peer.name,
@@ -56,7 +56,7 @@ function withText(peer: Peer): Peer {
 /** Returns the peer without its password if it refers to a Secret. */
 function withReference(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
-  const { passwordUnread: _, session, ...rest } = peer
+  const { isPasswordUnread: _, session, ...rest } = peer
   const { password: __, ...unsigned } = session
   return { ...rest, session: unsigned }
 }

@@ -16,7 +16,7 @@ import { toAddressEvent, type AddressEvent } from "./layer2-events.ts"
 
 export interface ReportsConfig {
   readonly nodeName: string
-  readonly api: Pick<ClusterApi, "desiredServiceStatuses" | "recordEvent" | "reportServices">
+  readonly api: Pick<ClusterApi, "setDesiredServiceStatuses" | "recordEvent" | "reportServices">
 }
 
 type Message = ReportsCommand | { readonly kind: "write-statuses" | "check" | "check-sessions" }
@@ -152,7 +152,7 @@ function scheduleWrite(state: ReportsState, context: Context<Message>): ReportsS
 
 function writeStatuses(state: ReportsState): ReportsState {
   const { api, nodeName } = state.config
-  for (const changes of state.statuses.takeChanges()) api.desiredServiceStatuses({ ...changes, nodeName })
+  for (const changes of state.statuses.takeChanges()) api.setDesiredServiceStatuses({ ...changes, nodeName })
   return state
 }
 
@@ -188,7 +188,7 @@ const getConflictKey = ({ ip, node, ownEpoch }: WitnessConflict): string => `${i
 function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, message }: AddressEvent): void {
   for (const key of statuses.getServicesByAddress(ip)) {
     const uid = statuses.services?.get(key)?.uid ?? ""
-    const target = { key, uid, component: "metallb-speaker", gatherOn: config.nodeName }
+    const target = { key, uid, component: "metallb-speaker", summaryNode: config.nodeName }
     config.api.recordEvent({ ...target, type, reason, message })
   }
 }

@@ -127,7 +127,7 @@ function reconcile(state: ServiceConditionsState, context: Context<Message>): vo
     if (isDeepStrictEqual(services, before)) continue
     recordEvents(kind, state, services, before)
     state.lastSent.set(kind.type, services)
-    state.api.desiredServiceConditions({ type: kind.type, services })
+    state.api.setDesiredServiceConditions({ type: kind.type, services })
   }
   if (unexpired.length > 0) context.timers.set("reconcile", expiryCheckMs, { kind: "reconcile" })
 }

@@ -89,7 +89,7 @@ export function checkManifests(
   ).configuration
   const at = (id: ObjectId) => known.get(toObjectKey(id))
   for (const error of compileErrors(facts, mode, installNamespace))
-    if (!(isPartial && error.transient)) findings.push(ofConfiguration(error, at, installNamespace, complete))
+    if (!(isPartial && error.isTransient)) findings.push(ofConfiguration(error, at, installNamespace, complete))
   const warnings = [...(isPartial ? [] : findConfigurationWarnings(facts)), ...findModeWarnings(mode, facts)]
   for (const { object, field, text } of warnings) {
     const manifest = at({ ...object, namespace: installNamespace })
@@ -116,8 +116,8 @@ function ofConfiguration(
   installNamespace: string,
   complete: boolean,
 ): ManifestFinding {
-  const { object, field, text, transient = false, other } = error
-  const missing = transient && !complete
+  const { object, field, text, isTransient = false, other } = error
+  const missing = isTransient && !complete
   const hint = missing ? "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects." : ""
   // Secrets are seldom stored with the manifests.
   const ofSecret = field === "passwordSecret" || field === "metadata.annotations"

@@ -93,17 +93,20 @@ export type CollectionListing =
   | { readonly objects: readonly JsonObject[] }
   | { readonly resource: string; readonly failure: string }
 
-/** Lists all pages of a collection. A kind that is not installed is empty. With `exact`, unsafe integers become BigInt. */
+/**
+ * Lists all pages of a collection. A kind that is not installed is empty. With `hasExactIntegers`, unsafe integers become
+ * BigInt.
+ */
 export async function listCollection(
   cluster: Pick<Cluster, "request">,
   { path, resource, kind, apiVersion, labelSelector, fieldSelector }: Collection,
-  exact = false,
+  hasExactIntegers = false,
 ): Promise<CollectionListing> {
   const objects: JsonObject[] = []
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {
     const query = { limit: pageSize, continue: next, labelSelector, fieldSelector }
-    const answer = await cluster.request({ verb: "list", path, resource, query, exact })
+    const answer = await cluster.request({ verb: "list", path, resource, query, hasExactIntegers })
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 404) return { objects }
     if (!answer.ok && answer.error.kind === "refused" && answer.error.status === 403)
       return { resource, failure: `forbidden (missing right: ${listRight({ path, resource, apiVersion })})` }

@@ -57,8 +57,8 @@ export function computeAppliedFields(schema: OpenApiSchema | undefined, value: u
   const result = new FieldSet()
   const visit = (schema: OpenApiSchema | undefined, value: unknown, path: readonly string[]): void => {
     const parts = listChildFields(schema, value)
-    const item = /^[kv]:/.test(path.at(-1) ?? "")
-    if (path.length > 0 && (item || parts.size === 0)) result.insert(path)
+    const isListItem = /^[kv]:/.test(path.at(-1) ?? "")
+    if (path.length > 0 && (isListItem || parts.size === 0)) result.insert(path)
     for (const [step, part] of parts) {
       if (part.value !== undefined) visit(part.schema, part.value, [...path, step])
     }

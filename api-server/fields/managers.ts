@@ -58,12 +58,12 @@ export function updateManagedFields(old: KubeObject, now: KubeObject, write: Fie
   if (submitted?.length === 1 && submitted[0] !== undefined && Object.keys(submitted[0]).length === 0) return []
   let managers = decode(submitted)
   if (managers.size === 0) managers = decode(old.metadata.managedFields)
-  const changes = compareFields(write.schema, stripped(old), stripped(now))
-  const taken = ownable(changes.added.union(changes.modified), write)
-  const removed = ownable(changes.removed, write)
+  const changes = compareFields(write.schema, withoutManagedFields(old), withoutManagedFields(now))
+  const taken = selectOwnable(changes.added.union(changes.modified), write)
+  const removed = selectOwnable(changes.removed, write)
   for (const manager of managers.values()) manager.fields = manager.fields.difference(taken).difference(removed)
-  if (!taken.empty) {
-    const key = keyOf(write.manager, "Update", write)
+  if (!taken.isEmpty) {
+    const key = getManagerKey(write.manager, "Update", write)
     const own = managers.get(key)
     managers.set(key, {
       name: write.manager,
@@ -85,12 +85,12 @@ export function serverSideApply(
   live: KubeObject,
   applied: KubeObject,
   write: FieldManagerWrite,
-  force: boolean,
+  shouldForce: boolean,
 ): KubeObject {
   const managers = decode(live.metadata.managedFields)
-  const key = keyOf(write.manager, "Apply", write)
+  const key = getManagerKey(write.manager, "Apply", write)
   const before = managers.get(key)
-  const fields = ownable(computeAppliedFields(write.schema, stripped(applied)), write)
+  const fields = selectOwnable(computeAppliedFields(write.schema, withoutManagedFields(applied)), write)
   const own: Manager = {
     name: write.manager,
     operation: "Apply",
@@ -100,8 +100,8 @@ export function serverSideApply(
     time: before?.time,
   }
   managers.set(key, own)
-  const base = stripped(live)
-  let merged = mergeAppliedFields(write.schema, base, stripped(applied))
+  const base = withoutManagedFields(live)
+  let merged = mergeAppliedFields(write.schema, base, withoutManagedFields(applied))
   if (before !== undefined) {
     const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldSet())
     merged = removeFields(write.schema, merged, before.fields.difference(owned), owned)
@@ -111,9 +111,9 @@ export function serverSideApply(
   const clashes = new Map<Manager, FieldSet>()
   for (const [other, manager] of managers) {
     const clash = manager.fields.intersection(changed)
-    if (other !== key && !clash.empty) clashes.set(manager, clash)
+    if (other !== key && !clash.isEmpty) clashes.set(manager, clash)
   }
-  if (clashes.size > 0 && !force) throw conflictOf(clashes)
+  if (clashes.size > 0 && !shouldForce) throw toConflictError(clashes)
   for (const [other, manager] of managers) {
     if (other !== key) manager.fields = manager.fields.difference(clashes.get(manager)).difference(changes.removed)
   }
@@ -127,9 +127,12 @@ export function serverSideApply(
   }
 }
 
-function conflictOf(clashes: ReadonlyMap<Manager, FieldSet>): ApiError {
+function toConflictError(clashes: ReadonlyMap<Manager, FieldSet>): ApiError {
   const byManager = [...clashes]
-    .map(([manager, fields]) => ({ owner: shownManager(manager), paths: [...fields.paths()].map(shownPath).sort() }))
+    .map(([manager, fields]) => ({
+      owner: formatManager(manager),
+      paths: [...fields.paths()].map(formatFieldPath).sort(),
+    }))
     .sort((a, b) => (a.owner < b.owner ? -1 : 1))
   const causes = byManager.flatMap(({ owner, paths }) =>
     paths.map((field) => ({ reason: "FieldManagerConflict", message: `conflict with ${owner}`, field })),
@@ -143,13 +146,13 @@ function conflictOf(clashes: ReadonlyMap<Manager, FieldSet>): ApiError {
   return new ApiError(409, "Conflict", `Apply failed with ${text}`, { causes })
 }
 
-function shownManager(manager: Manager): string {
+function formatManager(manager: Manager): string {
   const part = manager.subresource === "" ? "" : ` with subresource "${manager.subresource}"`
   return `"${manager.name}"${part}${manager.operation === "Update" ? ` using ${manager.apiVersion}` : ""}`
 }
 
 /** Formats a field path, as in `.spec.ports[port=80,protocol="TCP"].name`. */
-function shownPath(path: readonly string[]): string {
+function formatFieldPath(path: readonly string[]): string {
   return path
     .map((step) => {
       const rest = step.slice(2)
@@ -162,11 +165,11 @@ function shownPath(path: readonly string[]): string {
 }
 
 /** Returns the object without `managedFields`. */
-function stripped(object: KubeObject): KubeObject {
+function withoutManagedFields(object: KubeObject): KubeObject {
   return { ...object, metadata: omit(object.metadata, "managedFields") }
 }
 
-function ownable(fields: FieldSet, write: FieldManagerWrite): FieldSet {
+function selectOwnable(fields: FieldSet, write: FieldManagerWrite): FieldSet {
   const metadata = new FieldSet()
   metadata.insert(["f:metadata"])
   let result = fields.difference(metadata)
@@ -176,7 +179,7 @@ function ownable(fields: FieldSet, write: FieldManagerWrite): FieldSet {
 }
 
 /** Returns the identity of a manager. For Apply, it does not depend on the API version. */
-function keyOf(name: string, operation: string, write: { apiVersion: string; subresource: string }): string {
+function getManagerKey(name: string, operation: string, write: { apiVersion: string; subresource: string }): string {
   return JSON.stringify([operation, name, operation === "Apply" ? "" : write.apiVersion, write.subresource])
 }
 
@@ -186,7 +189,7 @@ function decode(entries: readonly ManagedFieldsEntry[] | undefined): Managers {
     if (entry.operation !== "Apply" && entry.operation !== "Update") continue
     const apiVersion = entry.apiVersion ?? ""
     const subresource = entry.subresource ?? ""
-    managers.set(keyOf(entry.manager ?? "", entry.operation, { apiVersion, subresource }), {
+    managers.set(getManagerKey(entry.manager ?? "", entry.operation, { apiVersion, subresource }), {
       name: entry.manager ?? "",
       operation: entry.operation,
       apiVersion,
@@ -199,7 +202,7 @@ function decode(entries: readonly ManagedFieldsEntry[] | undefined): Managers {
 }
 
 function encode(managers: Managers): ManagedFieldsEntry[] {
-  const order = (manager: Manager) => [
+  const getSortKey = (manager: Manager) => [
     manager.operation,
     manager.time ?? "",
     manager.name,
@@ -207,8 +210,8 @@ function encode(managers: Managers): ManagedFieldsEntry[] {
     manager.subresource,
   ]
   return [...managers.values()]
-    .filter((manager) => !manager.fields.empty)
-    .sort((a, b) => (JSON.stringify(order(a)) < JSON.stringify(order(b)) ? -1 : 1))
+    .filter((manager) => !manager.fields.isEmpty)
+    .sort((a, b) => (JSON.stringify(getSortKey(a)) < JSON.stringify(getSortKey(b)) ? -1 : 1))
     .map((manager) =>
       omitUndefined({
         manager: manager.name,

@@ -16,11 +16,11 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
     return result
   }
   if (!Array.isArray(live) || !Array.isArray(applied)) return cloneJson(applied)
-  const step = (item: unknown) => toPathElement(schema, item)
-  const own = new Map(applied.map((item: unknown) => [step(item), item]))
+  const toStep = (item: unknown) => toPathElement(schema, item)
+  const own = new Map(applied.map((item: unknown) => [toStep(item), item]))
   const kept = live.map((item: unknown) => {
-    const wanted = own.get(step(item))
-    own.delete(step(item))
+    const wanted = own.get(toStep(item))
+    own.delete(toStep(item))
     return wanted === undefined ? cloneJson(item) : mergeAppliedFields(schema?.items, item, wanted)
   })
   return [...kept, ...[...own.values()].map(cloneJson)]
@@ -38,7 +38,12 @@ export function removeFields(
     const result: JsonObject = {}
     for (const [key, item] of Object.entries(value)) {
       const step = `f:${key}`
-      const left = remaining(getFieldSchema(schema, key), item, removed.children.get(step), kept?.children.get(step))
+      const left = removeFromChild(
+        getFieldSchema(schema, key),
+        item,
+        removed.children.get(step),
+        kept?.children.get(step),
+      )
       if (left !== undefined) setField(result, key, left)
     }
     return result
@@ -47,23 +52,23 @@ export function removeFields(
   const step = (item: unknown) => toPathElement(schema, item)
   return value
     .map((item: unknown) =>
-      remaining(schema?.items, item, removed.children.get(step(item)), kept?.children.get(step(item))),
+      removeFromChild(schema?.items, item, removed.children.get(step(item)), kept?.children.get(step(item))),
     )
     .filter((item) => item !== undefined)
 }
 
-function remaining(
+function removeFromChild(
   schema: OpenApiSchema | undefined,
   value: unknown,
   removed: FieldSet | undefined,
   kept: FieldSet | undefined,
 ): unknown {
   if (removed === undefined) return value
-  if (kept === undefined || kept.empty) {
-    if (removed.member) return undefined
+  if (kept === undefined || kept.isEmpty) {
+    if (removed.isMember) return undefined
     const left = removeFields(schema, value, removed, undefined)
-    const emptied = isObject(left) ? Object.keys(left).length === 0 : Array.isArray(left) && left.length === 0
-    return emptied ? undefined : left
+    const isEmptied = isObject(left) ? Object.keys(left).length === 0 : Array.isArray(left) && left.length === 0
+    return isEmptied ? undefined : left
   }
   return removeFields(schema, value, removed, kept)
 }

@@ -5,17 +5,17 @@ import { type JsonObject, isObject, setField } from "../object.ts"
  * `k:{"port":80}` (a list item by key) or `v:"text"` (an item of a set). A node can be a member and have children.
  */
 export class FieldSet {
-  member = false
+  isMember = false
   readonly children = new Map<string, FieldSet>()
 
-  get empty(): boolean {
-    return !this.member && this.children.size === 0
+  get isEmpty(): boolean {
+    return !this.isMember && this.children.size === 0
   }
 
   insert(path: readonly string[]): void {
     const [step, ...rest] = path
     if (step === undefined) {
-      this.member = true
+      this.isMember = true
       return
     }
     const next = this.children.get(step) ?? new FieldSet()
@@ -31,7 +31,7 @@ export class FieldSet {
   }
 
   #add(other: FieldSet): void {
-    this.member ||= other.member
+    this.isMember ||= other.isMember
     for (const [step, child] of other.children) {
       const own = this.children.get(step) ?? new FieldSet()
       this.children.set(step, own)
@@ -42,10 +42,10 @@ export class FieldSet {
   /** Returns the members of this set that are not in `other`. */
   difference(other: FieldSet | undefined): FieldSet {
     const result = new FieldSet()
-    result.member = this.member && other?.member !== true
+    result.isMember = this.isMember && other?.isMember !== true
     for (const [step, child] of this.children) {
       const rest = child.difference(other?.children.get(step))
-      if (!rest.empty) result.children.set(step, rest)
+      if (!rest.isEmpty) result.children.set(step, rest)
     }
     return result
   }
@@ -53,10 +53,10 @@ export class FieldSet {
   intersection(other: FieldSet | undefined): FieldSet {
     const result = new FieldSet()
     if (other === undefined) return result
-    result.member = this.member && other.member
+    result.isMember = this.isMember && other.isMember
     for (const [step, child] of this.children) {
       const both = child.intersection(other.children.get(step))
-      if (!both.empty) result.children.set(step, both)
+      if (!both.isEmpty) result.children.set(step, both)
     }
     return result
   }
@@ -69,19 +69,19 @@ export class FieldSet {
     result.#add(this)
     const left = this.children.get(step)?.without(rest)
     if (left === undefined) return result
-    if (left.empty) result.children.delete(step)
+    if (left.isEmpty) result.children.delete(step)
     else result.children.set(step, left)
     return result
   }
 
   *paths(prefix: readonly string[] = []): Generator<readonly string[]> {
-    if (this.member && prefix.length > 0) yield prefix
+    if (this.isMember && prefix.length > 0) yield prefix
     for (const [step, child] of this.children) yield* child.paths([...prefix, step])
   }
 
   toJson(): JsonObject {
     const result: JsonObject = {}
-    if (this.member && this.children.size > 0) result["."] = {}
+    if (this.isMember && this.children.size > 0) result["."] = {}
     for (const [step, child] of this.children) setField(result, step, child.toJson())
     return result
   }
@@ -90,7 +90,7 @@ export class FieldSet {
     const result = new FieldSet()
     if (!isObject(json) || depth > 64) return result
     const steps = Object.entries(json)
-    if (depth > 0 && (steps.length === 0 || Object.hasOwn(json, "."))) result.member = true
+    if (depth > 0 && (steps.length === 0 || Object.hasOwn(json, "."))) result.isMember = true
     for (const [step, below] of steps) {
       if (step !== ".") result.children.set(step, FieldSet.fromJson(below, depth + 1))
     }

@@ -29,7 +29,7 @@ export class ServiceAllocator {
   }
 
   /** Returns the first host address of the primary network, for the `kubernetes` Service. */
-  firstAddress(): string {
+  getFirstAddress(): string {
     const [network] = this.#networks
     return network === undefined ? "" : ipFromNumber(ipToNumber(network.address) + 1n, network.family)
   }
@@ -39,7 +39,7 @@ export class ServiceAllocator {
   }
 
   /** Called for every change of a Service in the store. */
-  follow(old: KubeObject | undefined, now: KubeObject | undefined): void {
+  observe(old: KubeObject | undefined, now: KubeObject | undefined): void {
     if (now !== undefined) this.#count(now, 1)
     if (old !== undefined) this.#count(old, -1)
   }
@@ -64,7 +64,7 @@ export class ServiceAllocator {
   }
 
   /** Returns a free address of the family, or undefined if there is none. */
-  address(family: "IPv4" | "IPv6"): string | undefined {
+  findFreeAddress(family: "IPv4" | "IPv6"): string | undefined {
     const wanted: Family = family === "IPv4" ? "ipv4" : "ipv6"
     const network = this.#networks.find((candidate) => candidate.family === wanted)
     if (network === undefined) return undefined
@@ -81,7 +81,7 @@ export class ServiceAllocator {
     return undefined
   }
 
-  nodePort(protocol: string, except: ReadonlySet<string>): number | undefined {
+  findFreeNodePort(protocol: string, except: ReadonlySet<string>): number | undefined {
     const [low, high] = this.#ports
     const size = high - low + 1
     const start = this.#advance()

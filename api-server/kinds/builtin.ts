@@ -24,11 +24,11 @@ interface Details {
   readonly storageKey?: string
 }
 
-const words = (text: string | undefined): string[] => text?.split(" ") ?? []
+const splitWords = (text: string | undefined): string[] => text?.split(" ") ?? []
 
 type Row = (kind: string, resource: string, details?: Details) => ServedKind
 
-function rowsOf(group: string, version: string, namespaced: boolean): Row {
+function defineGroup(group: string, version: string, isNamespaced: boolean): Row {
   return (kind, resource, details = {}) =>
     omitUndefined({
       group,
@@ -37,13 +37,13 @@ function rowsOf(group: string, version: string, namespaced: boolean): Row {
       listKind: `${kind}List`,
       resource,
       singular: kind.toLowerCase(),
-      namespaced,
-      shortNames: words(details.short),
-      categories: words(details.categories),
+      isNamespaced,
+      shortNames: splitWords(details.short),
+      categories: splitWords(details.categories),
       verbs: details.verbs ?? allVerbs,
-      subresources: words(details.subresources),
+      subresources: splitWords(details.subresources),
       storageKey: details.storageKey ?? `${group}/${resource}`,
-      custom: false,
+      isCustom: false,
       schema: details.schema,
       empty: details.empty ?? {},
       columns: details.columns ?? columns.defaultColumns,
@@ -59,26 +59,26 @@ const extensions: Details = { categories: "api-extensions" }
 /** Returns all built-in resources in discovery order. Kinds without rules are stored unchanged. */
 export function createBuiltinKinds(allocator: ServiceAllocator): ServedKind[] {
   return [
-    ...core(allocator),
-    rowsOf("apiregistration.k8s.io", "v1", false)("APIService", "apiservices", { ...status, ...extensions }),
-    ...workloadKinds(),
-    rowsOf("events.k8s.io", "v1", true)("Event", "events", {
+    ...createCoreKinds(allocator),
+    defineGroup("apiregistration.k8s.io", "v1", false)("APIService", "apiservices", { ...status, ...extensions }),
+    ...createWorkloadKinds(),
+    defineGroup("events.k8s.io", "v1", true)("Event", "events", {
       short: "ev",
       schema: schemas.eventsGroupEventSchema,
       rules: eventsGroupRules,
       columns: columns.eventColumns,
       storageKey: "/events",
     }),
-    ...reviews(),
-    ...network(),
-    ...policy(),
-    ...storageAndScheduling(),
+    ...createReviewKinds(),
+    ...createNetworkKinds(),
+    ...createPolicyKinds(),
+    ...createStorageAndSchedulingKinds(),
   ]
 }
 
-function core(allocator: ServiceAllocator): ServedKind[] {
-  const row = rowsOf("", "v1", true)
-  const cluster = rowsOf("", "v1", false)
+function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
+  const row = defineGroup("", "v1", true)
+  const cluster = defineGroup("", "v1", false)
   return [
     row("Binding", "bindings", create),
     cluster("ComponentStatus", "componentstatuses", { short: "cs", verbs: ["get", "list"] }),
@@ -92,7 +92,7 @@ function core(allocator: ServiceAllocator): ServedKind[] {
       ...row("Endpoints", "endpoints", {
         short: "ep",
         columns: columns.endpointsColumns,
-        rules: { createOnUpdate: true },
+        rules: { canCreateOnUpdate: true },
       }),
       deprecationWarning: "v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice",
     },
@@ -163,54 +163,54 @@ function core(allocator: ServiceAllocator): ServedKind[] {
   ]
 }
 
-function workloadKinds(): ServedKind[] {
-  const apps = rowsOf("apps", "v1", true)
+function createWorkloadKinds(): ServedKind[] {
+  const apps = defineGroup("apps", "v1", true)
   const all: Details = { ...status, categories: "all" }
   const scaled: Details = { ...all, subresources: "scale status" }
   const autoscaler: Details = { ...all, short: "hpa", columns: workloads.autoscalerColumns }
-  const batch = rowsOf("batch", "v1", true)
+  const batch = defineGroup("batch", "v1", true)
   return [
     apps("ControllerRevision", "controllerrevisions"),
     apps("DaemonSet", "daemonsets", { ...all, short: "ds", columns: workloads.daemonSetColumns }),
     apps("Deployment", "deployments", { ...scaled, short: "deploy", columns: workloads.deploymentColumns }),
     apps("ReplicaSet", "replicasets", { ...scaled, short: "rs", columns: workloads.replicaSetColumns }),
     apps("StatefulSet", "statefulsets", { ...scaled, short: "sts", columns: workloads.statefulSetColumns }),
-    rowsOf("autoscaling", "v2", true)("HorizontalPodAutoscaler", "horizontalpodautoscalers", autoscaler),
-    rowsOf("autoscaling", "v1", true)("HorizontalPodAutoscaler", "horizontalpodautoscalers", autoscaler),
+    defineGroup("autoscaling", "v2", true)("HorizontalPodAutoscaler", "horizontalpodautoscalers", autoscaler),
+    defineGroup("autoscaling", "v1", true)("HorizontalPodAutoscaler", "horizontalpodautoscalers", autoscaler),
     batch("CronJob", "cronjobs", { ...all, short: "cj", columns: workloads.cronJobColumns }),
     batch("Job", "jobs", { ...all, columns: workloads.jobColumns }),
   ]
 }
 
-function reviews(): ServedKind[] {
-  const authentication = rowsOf("authentication.k8s.io", "v1", false)
-  const authorization = rowsOf("authorization.k8s.io", "v1", false)
+function createReviewKinds(): ServedKind[] {
+  const authentication = defineGroup("authentication.k8s.io", "v1", false)
+  const authorization = defineGroup("authorization.k8s.io", "v1", false)
   return [
     authentication("SelfSubjectReview", "selfsubjectreviews", create),
     authentication("TokenReview", "tokenreviews", create),
-    rowsOf("authorization.k8s.io", "v1", true)("LocalSubjectAccessReview", "localsubjectaccessreviews", create),
+    defineGroup("authorization.k8s.io", "v1", true)("LocalSubjectAccessReview", "localsubjectaccessreviews", create),
     authorization("SelfSubjectAccessReview", "selfsubjectaccessreviews", create),
     authorization("SelfSubjectRulesReview", "selfsubjectrulesreviews", create),
     authorization("SubjectAccessReview", "subjectaccessreviews", create),
   ]
 }
 
-function network(): ServedKind[] {
-  const row = rowsOf("networking.k8s.io", "v1", true)
-  const cluster = rowsOf("networking.k8s.io", "v1", false)
+function createNetworkKinds(): ServedKind[] {
+  const row = defineGroup("networking.k8s.io", "v1", true)
+  const cluster = defineGroup("networking.k8s.io", "v1", false)
   return [
     cluster("IngressClass", "ingressclasses"),
     row("Ingress", "ingresses", { ...status, short: "ing" }),
     cluster("IPAddress", "ipaddresses", { short: "ip" }),
     row("NetworkPolicy", "networkpolicies", { short: "netpol" }),
     cluster("ServiceCIDR", "servicecidrs", status),
-    rowsOf("coordination.k8s.io", "v1", true)("Lease", "leases", {
+    defineGroup("coordination.k8s.io", "v1", true)("Lease", "leases", {
       schema: schemas.leaseSchema,
       rules: rules.leaseRules,
       columns: columns.leaseColumns,
       empty: { spec: {} },
     }),
-    rowsOf("discovery.k8s.io", "v1", true)("EndpointSlice", "endpointslices", {
+    defineGroup("discovery.k8s.io", "v1", true)("EndpointSlice", "endpointslices", {
       schema: schemas.endpointSliceSchema,
       rules: rules.endpointSliceRules,
       columns: columns.endpointSliceColumns,
@@ -218,13 +218,13 @@ function network(): ServedKind[] {
   ]
 }
 
-function policy(): ServedKind[] {
-  const rbac = rowsOf("rbac.authorization.k8s.io", "v1", true)
-  const rbacCluster = rowsOf("rbac.authorization.k8s.io", "v1", false)
+function createPolicyKinds(): ServedKind[] {
+  const rbac = defineGroup("rbac.authorization.k8s.io", "v1", true)
+  const rbacCluster = defineGroup("rbac.authorization.k8s.io", "v1", false)
   const named: Details = { rules: { names: "path" } }
-  const admission = rowsOf("admissionregistration.k8s.io", "v1", false)
+  const admission = defineGroup("admissionregistration.k8s.io", "v1", false)
   return [
-    rowsOf("policy", "v1", true)("PodDisruptionBudget", "poddisruptionbudgets", { ...status, short: "pdb" }),
+    defineGroup("policy", "v1", true)("PodDisruptionBudget", "poddisruptionbudgets", { ...status, short: "pdb" }),
     rbacCluster("ClusterRoleBinding", "clusterrolebindings", named),
     rbacCluster("ClusterRole", "clusterroles", named),
     rbac("RoleBinding", "rolebindings", named),
@@ -235,14 +235,14 @@ function policy(): ServedKind[] {
     admission("ValidatingAdmissionPolicy", "validatingadmissionpolicies", { ...status, ...extensions }),
     admission("ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings", extensions),
     admission("ValidatingWebhookConfiguration", "validatingwebhookconfigurations", extensions),
-    rowsOf("apiextensions.k8s.io", "v1", false)("CustomResourceDefinition", "customresourcedefinitions", {
+    defineGroup("apiextensions.k8s.io", "v1", false)("CustomResourceDefinition", "customresourcedefinitions", {
       ...status,
       ...extensions,
       short: "crd crds",
       rules: rules.definitionRules,
       columns: columns.definitionColumns,
     }),
-    rowsOf("certificates.k8s.io", "v1", false)("CertificateSigningRequest", "certificatesigningrequests", {
+    defineGroup("certificates.k8s.io", "v1", false)("CertificateSigningRequest", "certificatesigningrequests", {
       ...status,
       subresources: "approval status",
       short: "csr",
@@ -250,20 +250,20 @@ function policy(): ServedKind[] {
   ]
 }
 
-function storageAndScheduling(): ServedKind[] {
-  const storage = rowsOf("storage.k8s.io", "v1", false)
-  const flow = rowsOf("flowcontrol.apiserver.k8s.io", "v1", false)
-  const resource = rowsOf("resource.k8s.io", "v1", true)
-  const clusterResource = rowsOf("resource.k8s.io", "v1", false)
+function createStorageAndSchedulingKinds(): ServedKind[] {
+  const storage = defineGroup("storage.k8s.io", "v1", false)
+  const flow = defineGroup("flowcontrol.apiserver.k8s.io", "v1", false)
+  const resource = defineGroup("resource.k8s.io", "v1", true)
+  const clusterResource = defineGroup("resource.k8s.io", "v1", false)
   return [
     storage("CSIDriver", "csidrivers"),
     storage("CSINode", "csinodes"),
-    rowsOf("storage.k8s.io", "v1", true)("CSIStorageCapacity", "csistoragecapacities"),
+    defineGroup("storage.k8s.io", "v1", true)("CSIStorageCapacity", "csistoragecapacities"),
     storage("StorageClass", "storageclasses", { short: "sc" }),
     storage("VolumeAttachment", "volumeattachments", status),
     storage("VolumeAttributesClass", "volumeattributesclasses", { short: "vac" }),
-    rowsOf("scheduling.k8s.io", "v1", false)("PriorityClass", "priorityclasses", { short: "pc" }),
-    rowsOf("node.k8s.io", "v1", false)("RuntimeClass", "runtimeclasses"),
+    defineGroup("scheduling.k8s.io", "v1", false)("PriorityClass", "priorityclasses", { short: "pc" }),
+    defineGroup("node.k8s.io", "v1", false)("RuntimeClass", "runtimeclasses"),
     clusterResource("DeviceClass", "deviceclasses"),
     resource("ResourceClaim", "resourceclaims", status),
     resource("ResourceClaimTemplate", "resourceclaimtemplates"),

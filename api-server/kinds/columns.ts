@@ -42,7 +42,7 @@ export function formatLabels(labels: unknown): string {
   return orNone(parts.join(","))
 }
 
-function externalAddresses(object: KubeObject): string {
+function renderExternalAddresses(object: KubeObject): string {
   const external = getArrayAt(object, "spec", "externalIPs").map(formatValue)
   switch (getStringAt(object, "spec", "type")) {
     case "ExternalName":
@@ -60,7 +60,7 @@ function externalAddresses(object: KubeObject): string {
   }
 }
 
-function servicePorts(object: KubeObject): string {
+function renderServicePorts(object: KubeObject): string {
   const ports = getArrayAt(object, "spec", "ports").map((port) => {
     const node = getAtPath(port, "nodePort")
     const outside = typeof node === "number" && node > 0 ? `:${node}` : ""
@@ -73,13 +73,13 @@ export const serviceColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Type", renderString("spec", "type")),
   defineColumn("Cluster-IP", (object) => orNone(getStringAt(object, "spec", "clusterIP"))),
-  defineColumn("External-IP", externalAddresses),
-  defineColumn("Port(s)", servicePorts),
+  defineColumn("External-IP", renderExternalAddresses),
+  defineColumn("Port(s)", renderServicePorts),
   ageColumn,
   defineWideColumn("Selector", (object) => formatLabels(getAtPath(object, "spec", "selector"))),
 ]
 
-function nodeStatus(object: KubeObject): string {
+function renderNodeStatus(object: KubeObject): string {
   const ready = getArrayAt(object, "status", "conditions").find(
     (condition) => getStringAt(condition, "type") === "Ready",
   )
@@ -87,7 +87,7 @@ function nodeStatus(object: KubeObject): string {
   return getAtPath(object, "spec", "unschedulable") === true ? `${status},SchedulingDisabled` : status
 }
 
-function nodeRoles(object: KubeObject): string {
+function renderNodeRoles(object: KubeObject): string {
   const prefix = "node-role.kubernetes.io/"
   const roles = Object.entries(object.metadata.labels ?? {}).flatMap(([key, value]) => {
     if (key.startsWith(prefix) && key.length > prefix.length) return [key.slice(prefix.length)]
@@ -96,31 +96,31 @@ function nodeRoles(object: KubeObject): string {
   return orNone([...new Set(roles)].sort().join(","))
 }
 
-const nodeAddress =
+const renderNodeAddress =
   (type: string): CellRenderer =>
   (object) => {
     const entry = getArrayAt(object, "status", "addresses").find((address) => getStringAt(address, "type") === type)
     return orNone(getStringAt(entry, "address"))
   }
-const nodeInfo =
+const renderNodeInfo =
   (name: string): CellRenderer =>
   (object) =>
     getStringAt(object, "status", "nodeInfo", name) || "<unknown>"
 
 export const nodeColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Status", nodeStatus),
-  defineColumn("Roles", nodeRoles),
+  defineColumn("Status", renderNodeStatus),
+  defineColumn("Roles", renderNodeRoles),
   ageColumn,
   defineColumn("Version", renderString("status", "nodeInfo", "kubeletVersion")),
-  defineWideColumn("Internal-IP", nodeAddress("InternalIP")),
-  defineWideColumn("External-IP", nodeAddress("ExternalIP")),
-  defineWideColumn("OS-Image", nodeInfo("osImage")),
-  defineWideColumn("Kernel-Version", nodeInfo("kernelVersion")),
-  defineWideColumn("Container-Runtime", nodeInfo("containerRuntimeVersion")),
+  defineWideColumn("Internal-IP", renderNodeAddress("InternalIP")),
+  defineWideColumn("External-IP", renderNodeAddress("ExternalIP")),
+  defineWideColumn("OS-Image", renderNodeInfo("osImage")),
+  defineWideColumn("Kernel-Version", renderNodeInfo("kernelVersion")),
+  defineWideColumn("Container-Runtime", renderNodeInfo("containerRuntimeVersion")),
 ]
 
-function shortened(items: readonly string[]): string {
+function abbreviateList(items: readonly string[]): string {
   if (items.length === 0) return "<unset>"
   return items.length > 3 ? `${items.slice(0, 3).join(",")} + ${items.length - 3} more...` : items.join(",")
 }
@@ -130,10 +130,10 @@ export const endpointSliceColumns: readonly TableColumn[] = [
   defineColumn("AddressType", renderString("addressType")),
   defineColumn("Ports", (object) => {
     const ports = getArrayAt(object, "ports").map((port) => formatValue(getAtPath(port, "port") ?? "*"))
-    return shortened(ports)
+    return abbreviateList(ports)
   }),
   defineColumn("Endpoints", (object) =>
-    shortened(
+    abbreviateList(
       getArrayAt(object, "endpoints").flatMap((endpoint) => getArrayAt(endpoint, "addresses").map(formatValue)),
     ),
   ),
@@ -150,26 +150,26 @@ export const endpointsColumns: readonly TableColumn[] = [
         ),
       ),
     )
-    return all.length === 0 ? "<none>" : shortened(all)
+    return all.length === 0 ? "<none>" : abbreviateList(all)
   }),
   ageColumn,
 ]
 
-function podReady(object: KubeObject): string {
+function renderPodReady(object: KubeObject): string {
   const states = getArrayAt(object, "status", "containerStatuses")
   const ready = states.filter((state) => getAtPath(state, "ready") === true).length
   return `${ready}/${getArrayAt(object, "spec", "containers").length}`
 }
 
-function podStatus(object: KubeObject): string {
+function renderPodStatus(object: KubeObject): string {
   if (object.metadata.deletionTimestamp !== undefined) return "Terminating"
   return getStringAt(object, "status", "reason") || getStringAt(object, "status", "phase")
 }
 
 export const podColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Ready", podReady),
-  defineColumn("Status", podStatus),
+  defineColumn("Ready", renderPodReady),
+  defineColumn("Status", renderPodStatus),
   defineColumn("Restarts", (object) => {
     const containers = getArrayAt(object, "status", "containerStatuses")
     return String(containers.reduce<number>((sum, state) => sum + Number(getAtPath(state, "restartCount") ?? 0), 0))
@@ -187,19 +187,19 @@ export const namespaceColumns: readonly TableColumn[] = [
   ageColumn,
 ]
 
-const count =
+const renderKeyCount =
   (...fields: readonly string[]): CellRenderer =>
   (object) =>
     String(fields.reduce((sum, name) => sum + (isObject(object[name]) ? Object.keys(object[name]).length : 0), 0))
 export const configMapColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Data", count("data", "binaryData")),
+  defineColumn("Data", renderKeyCount("data", "binaryData")),
   ageColumn,
 ]
 export const secretColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Type", renderString("type")),
-  defineColumn("Data", count("data")),
+  defineColumn("Data", renderKeyCount("data")),
   ageColumn,
 ]
 export const serviceAccountColumns: readonly TableColumn[] = [
@@ -217,13 +217,13 @@ export const definitionColumns: readonly TableColumn[] = [
   defineColumn("Created At", (object) => object.metadata.creationTimestamp ?? ""),
 ]
 
-function lastSeen(object: KubeObject, nowMs: number): string {
+function renderLastSeen(object: KubeObject, nowMs: number): string {
   const series = getStringAt(object, "series", "lastObservedTime")
   return formatAge(series || getStringAt(object, "lastTimestamp") || getStringAt(object, "eventTime"), nowMs)
 }
 
 export const eventColumns: readonly TableColumn[] = [
-  defineColumn("Last Seen", lastSeen),
+  defineColumn("Last Seen", renderLastSeen),
   defineColumn("Type", renderString("type")),
   defineColumn("Reason", renderString("reason")),
   defineColumn("Object", (object) => {

@@ -17,10 +17,10 @@ export function createCustomKinds(definition: ResourceDefinition, convert: Versi
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
   return versions
     .filter((version) => version.served)
-    .map((version) => customKind(definition, version, storage, convert))
+    .map((version) => createCustomKind(definition, version, storage, convert))
 }
 
-function customKind(
+function createCustomKind(
   definition: ResourceDefinition,
   version: ServedDefinitionVersion,
   storage: string,
@@ -29,7 +29,7 @@ function customKind(
   const { group, names, scope } = definition.spec
   const apiVersion = `${group}/${version.name}`
   const hasStatus = version.subresources?.status !== undefined
-  const converted = (object: KubeObject, to: string): KubeObject => ({
+  const convertTo = (object: KubeObject, to: string): KubeObject => ({
     ...(convert === undefined ? object : convert(object, to)),
     apiVersion: `${group}/${to}`,
   })
@@ -41,13 +41,13 @@ function customKind(
     listKind: names.listKind ?? `${names.kind}List`,
     resource: names.plural,
     singular: names.singular ?? names.kind.toLowerCase(),
-    namespaced: scope === "Namespaced",
+    isNamespaced: scope === "Namespaced",
     shortNames: names.shortNames ?? [],
     categories: names.categories ?? [],
     verbs,
     subresources: hasStatus ? ["status"] : [],
     storageKey: `${group}/${names.plural}`,
-    custom: true,
+    isCustom: true,
     schema: withMetadata(version.schema?.openAPIV3Schema),
     empty: {},
     columns: [],
@@ -56,12 +56,12 @@ function customKind(
     ],
     deprecationWarning: version.deprecated === true ? warning : undefined,
     rules: omitUndefined<KindRules>({
-      generation: true,
-      versionedUpdate: true,
-      statusSubresource: hasStatus,
-      prepare: hasStatus ? keepOtherHalves : undefined,
-      encode: version.name === storage ? undefined : (object) => converted(object, storage),
-      decode: version.name === storage ? undefined : (object) => converted(object, version.name),
+      hasGeneration: true,
+      needsResourceVersion: true,
+      hasStatusSubresource: hasStatus,
+      prepare: hasStatus ? preserveUnwritableFields : undefined,
+      encode: version.name === storage ? undefined : (object) => convertTo(object, storage),
+      decode: version.name === storage ? undefined : (object) => convertTo(object, version.name),
     }),
   })
 }
@@ -69,7 +69,7 @@ function customKind(
 /**
  * Restores the part that the request may not change. A write to a custom resource's status changes nothing else, not even labels.
  */
-function keepOtherHalves(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
+function preserveUnwritableFields(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
   if (subresource !== "status" || old === undefined) {
     preserveSpecOrStatus(object, old, subresource)
     return

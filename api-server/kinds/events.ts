@@ -16,7 +16,11 @@ const names: readonly (readonly [v1: string, events: string])[] = [
 
 const coreNames = names.map(([v1, events]) => [events, v1] as const)
 
-function renamed(object: KubeObject, apiVersion: string, pairs: readonly (readonly [string, string])[]): KubeObject {
+function renameFields(
+  object: KubeObject,
+  apiVersion: string,
+  pairs: readonly (readonly [string, string])[],
+): KubeObject {
   const names = new Map(pairs)
   const fields = Object.entries(object).map(([key, value]) => [names.get(key) ?? key, value])
   return { ...(Object.fromEntries(fields) as KubeObject), apiVersion }
@@ -29,7 +33,7 @@ function validate(event: KubeObject): StatusCause[] {
   return [invalidValue("involvedObject.namespace", involvedNamespace, "does not match event.namespace")]
 }
 
-const reference = (field: string) => (event: KubeObject) => getStringAt(event, "involvedObject", field)
+const selectReferenceField = (field: string) => (event: KubeObject) => getStringAt(event, "involvedObject", field)
 
 export const eventRules: KindRules = {
   prepare: (event) => {
@@ -39,15 +43,15 @@ export const eventRules: KindRules = {
     for (const field of ["reportingComponent", "reportingInstance"]) event[field] ??= ""
   },
   validate,
-  createOnUpdate: true,
+  canCreateOnUpdate: true,
   selectable: {
-    "involvedObject.kind": reference("kind"),
-    "involvedObject.namespace": reference("namespace"),
-    "involvedObject.name": reference("name"),
-    "involvedObject.uid": reference("uid"),
-    "involvedObject.apiVersion": reference("apiVersion"),
-    "involvedObject.resourceVersion": reference("resourceVersion"),
-    "involvedObject.fieldPath": reference("fieldPath"),
+    "involvedObject.kind": selectReferenceField("kind"),
+    "involvedObject.namespace": selectReferenceField("namespace"),
+    "involvedObject.name": selectReferenceField("name"),
+    "involvedObject.uid": selectReferenceField("uid"),
+    "involvedObject.apiVersion": selectReferenceField("apiVersion"),
+    "involvedObject.resourceVersion": selectReferenceField("resourceVersion"),
+    "involvedObject.fieldPath": selectReferenceField("fieldPath"),
     reason: (event) => getStringAt(event, "reason"),
     reportingComponent: (event) => getStringAt(event, "reportingComponent"),
     source: (event) => getStringAt(event, "source", "component") || getStringAt(event, "reportingComponent"),
@@ -60,10 +64,10 @@ export const eventsGroupRules: KindRules = {
   selectable: {
     ...eventRules.selectable,
     ...Object.fromEntries(
-      ["kind", "namespace", "name", "uid"].map((field) => [`regarding.${field}`, reference(field)]),
+      ["kind", "namespace", "name", "uid"].map((field) => [`regarding.${field}`, selectReferenceField(field)]),
     ),
     reportingController: (event) => getStringAt(event, "reportingComponent"),
   },
-  encode: (event) => renamed(event, "v1", coreNames),
-  decode: (event) => renamed(event, "events.k8s.io/v1", names),
+  encode: (event) => renameFields(event, "v1", coreNames),
+  decode: (event) => renameFields(event, "events.k8s.io/v1", names),
 }

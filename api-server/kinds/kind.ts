@@ -9,14 +9,14 @@ export interface ServedKind {
   readonly listKind: string
   readonly resource: string
   readonly singular: string
-  readonly namespaced: boolean
+  readonly isNamespaced: boolean
   readonly shortNames: readonly string[]
   readonly categories: readonly string[]
   readonly verbs: readonly string[]
   /** The subresources in discovery. Only `servedSubresources` are implemented. */
   readonly subresources: readonly string[]
   readonly storageKey: string
-  readonly custom: boolean
+  readonly isCustom: boolean
   /** The schema of the whole object. Absent for kinds that are stored unchanged. */
   readonly schema?: OpenApiSchema
   /** The fields that an empty object of this kind has besides `metadata`. */
@@ -31,24 +31,24 @@ export interface ServedKind {
 /** Kind-specific behavior, like a REST strategy in kube-apiserver. Common rules are in `resources.ts`. */
 export interface KindRules {
   /** Applies static defaults in place, before field ownership is computed. */
-  readonly defaults?: (object: KubeObject) => void
+  readonly applyDefaults?: (object: KubeObject) => void
   /** Sets server-controlled fields in place, before validation. `old` is set for updates. */
   readonly prepare?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => void
   readonly validate?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => readonly StatusCause[]
   /** Allocates addresses and ports in place, after validation. */
   readonly allocate?: (object: KubeObject, old: KubeObject | undefined) => readonly StatusCause[]
-  /** If true, `metadata.generation` increases when anything except metadata and status changes. */
-  readonly generation?: boolean
+  /** If true, `metadata.hasGeneration` increases when anything except metadata and status changes. */
+  readonly hasGeneration?: boolean
   /** The format of object names. Default: `subdomain`. */
   readonly names?: "subdomain" | "label" | "rfc1035" | "path"
   /** If true, a PUT creates an object that does not exist. */
-  readonly createOnUpdate?: boolean
+  readonly canCreateOnUpdate?: boolean
   /** If true, a PUT without a resourceVersion is rejected. */
-  readonly versionedUpdate?: boolean
+  readonly needsResourceVersion?: boolean
   /** If true, DELETE responds with the object instead of a Status. */
-  readonly deleteReturnsObject?: boolean
+  readonly shouldReturnDeletedObject?: boolean
   /** If true, the kind has a status subresource, and writes to the main resource keep the old status. */
-  readonly statusSubresource?: boolean
+  readonly hasStatusSubresource?: boolean
   /** Fields usable in fieldSelector beside metadata.name and metadata.namespace. */
   readonly selectable?: Readonly<Record<string, (object: KubeObject) => string>>
   /**

@@ -29,9 +29,9 @@ export function preserveSpecOrStatus(object: KubeObject, old: KubeObject | undef
 
 export const namespaceRules: KindRules = {
   names: "label",
-  statusSubresource: true,
-  deleteReturnsObject: true,
-  defaults: (namespace) => {
+  hasStatusSubresource: true,
+  shouldReturnDeletedObject: true,
+  applyDefaults: (namespace) => {
     const labels = (namespace.metadata.labels ??= {})
     if (namespace.metadata.name !== undefined) labels["kubernetes.io/metadata.name"] = namespace.metadata.name
   },
@@ -65,7 +65,7 @@ const emptyNodeInfo = Object.fromEntries(
 export const emptyNodeStatus = { daemonEndpoints: { kubeletEndpoint: { Port: 0 } }, nodeInfo: emptyNodeInfo }
 
 export const nodeRules: KindRules = {
-  statusSubresource: true,
+  hasStatusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
     if (old !== undefined) preserveSpecOrStatus(node, old, subresource)
@@ -74,10 +74,10 @@ export const nodeRules: KindRules = {
     // kube-apiserver's admission adds this taint to new nodes.
     const taints = getArrayAt(node, "spec", "taints")
     const notReady = { key: "node.kubernetes.io/not-ready", effect: "NoSchedule" }
-    const present = taints.some(
+    const hasTaint = taints.some(
       (taint) => getStringAt(taint, "key") === notReady.key && getStringAt(taint, "effect") === "NoSchedule",
     )
-    if (!present && !isReady(node)) node.spec["taints"] = [...taints, notReady]
+    if (!hasTaint && !isReady(node)) node.spec["taints"] = [...taints, notReady]
   },
   selectable: {
     "spec.unschedulable": (node) => formatValue(getAtPath(node, "spec", "unschedulable") === true),
@@ -91,8 +91,8 @@ function isReady(node: KubeObject): boolean {
 }
 
 export const podRules: KindRules = {
-  statusSubresource: true,
-  deleteReturnsObject: true,
+  hasStatusSubresource: true,
+  shouldReturnDeletedObject: true,
   prepare: (pod, old, subresource) => {
     preserveSpecOrStatus(pod, old, subresource)
     if (old === undefined) pod.status = { phase: "Pending", qosClass: "BestEffort" }
@@ -138,7 +138,7 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause
 export const configMapRules: KindRules = { validate: checkKeys }
 
 export const secretRules: KindRules = {
-  defaults: (secret) => {
+  applyDefaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
     if (!isObject(plain)) return
@@ -162,11 +162,11 @@ export const secretRules: KindRules = {
   selectable: { type: (secret) => getStringAt(secret, "type") },
 }
 
-export const serviceAccountRules: KindRules = { deleteReturnsObject: true }
+export const serviceAccountRules: KindRules = { shouldReturnDeletedObject: true }
 
 export const endpointSliceRules: KindRules = {
-  generation: true,
-  defaults: (slice) => {
+  hasGeneration: true,
+  applyDefaults: (slice) => {
     for (const port of getArrayAt(slice, "ports")) {
       if (!isObject(port)) continue
       port["name"] ??= ""
@@ -192,8 +192,8 @@ export const endpointSliceRules: KindRules = {
 }
 
 export const leaseRules: KindRules = {
-  createOnUpdate: true,
-  versionedUpdate: true,
+  canCreateOnUpdate: true,
+  needsResourceVersion: true,
   validate: (lease) => {
     const out: StatusCause[] = []
     const seconds = getAtPath(lease, "spec", "leaseDurationSeconds")
@@ -209,9 +209,9 @@ export const leaseRules: KindRules = {
 }
 
 export const definitionRules: KindRules = {
-  generation: true,
-  statusSubresource: true,
-  defaults: (definition) => {
+  hasGeneration: true,
+  hasStatusSubresource: true,
+  applyDefaults: (definition) => {
     const spec = (definition.spec ??= {})
     const conversion = (spec["conversion"] ??= { strategy: "None" })
     const service = getAtPath(conversion, "webhook", "clientConfig", "service")
@@ -242,4 +242,8 @@ export const definitionRules: KindRules = {
 }
 
 /** Rules for kinds that are only stored, with a generation and a status subresource. */
-export const workloadRules: KindRules = { generation: true, statusSubresource: true, prepare: preserveSpecOrStatus }
+export const workloadRules: KindRules = {
+  hasGeneration: true,
+  hasStatusSubresource: true,
+  prepare: preserveSpecOrStatus,
+}

@@ -47,9 +47,9 @@ export function validateService(
   const ports = getArrayAt(service, "spec", "ports").filter(isObject)
   if (ports.length === 0 && !isHeadless(service) && type !== "ExternalName") out.push(requiredField("spec.ports"))
   checkPorts(ports, type, nodePorts, out)
-  oneOf(service, "sessionAffinity", ["ClientIP", "None"], out)
-  oneOf(service, "type", ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"], out)
-  oneOf(service, "ipFamilyPolicy", ["PreferDualStack", "RequireDualStack", "SingleStack"], out)
+  checkEnum(service, "sessionAffinity", ["ClientIP", "None"], out)
+  checkEnum(service, "type", ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"], out)
+  checkEnum(service, "ipFamilyPolicy", ["PreferDualStack", "RequireDualStack", "SingleStack"], out)
   checkPolicies(service, type, out)
   checkAddresses(service, type, out)
   checkLoadBalancer(service, type, out)
@@ -59,7 +59,7 @@ export function validateService(
   return out
 }
 
-function oneOf(service: KubeObject, field: string, allowed: readonly string[], out: StatusCause[]): void {
+function checkEnum(service: KubeObject, field: string, allowed: readonly string[], out: StatusCause[]): void {
   const value = getAtPath(service, "spec", field)
   if (value !== undefined && !allowed.includes(formatValue(value)))
     out.push(unsupportedValue(`spec.${field}`, value, allowed))
@@ -114,7 +114,7 @@ function checkPolicies(service: KubeObject, type: string, out: StatusCause[]): v
     if (!isExternal) out.push(invalidValue(field, policy, "may only be set for externally-accessible services"))
     else if (policy !== "Cluster" && policy !== "Local") out.push(unsupportedValue(field, policy, ["Cluster", "Local"]))
   } else if (isExternal) out.push(requiredField("spec.externalTrafficPolicy"))
-  oneOf(service, "internalTrafficPolicy", ["Cluster", "Local"], out)
+  checkEnum(service, "internalTrafficPolicy", ["Cluster", "Local"], out)
   const health = getAtPath(service, "spec", "healthCheckNodePort")
   if (health !== undefined && !(type === "LoadBalancer" && policy === "Local")) {
     const text = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'"

@@ -17,15 +17,15 @@ import { validateService, isExternallyAccessible, isHeadless } from "./service-v
 
 // Defaults, type-dependent fields and allocation for Services, as in kube-apiserver.
 
-const hasClusterIp = (service: KubeObject): boolean => typeOf(service) !== "ExternalName"
+const hasClusterIp = (service: KubeObject): boolean => getType(service) !== "ExternalName"
 const mayHaveNodePorts = (service: KubeObject): boolean =>
-  typeOf(service) === "NodePort" || typeOf(service) === "LoadBalancer"
+  getType(service) === "NodePort" || getType(service) === "LoadBalancer"
 const hasNodePorts = (service: KubeObject): boolean =>
-  typeOf(service) === "NodePort" ||
-  (typeOf(service) === "LoadBalancer" && getAtPath(service, "spec", "allocateLoadBalancerNodePorts") !== false)
-const typeOf = (service: KubeObject): string => getStringAt(service, "spec", "type")
+  getType(service) === "NodePort" ||
+  (getType(service) === "LoadBalancer" && getAtPath(service, "spec", "allocateLoadBalancerNodePorts") !== false)
+const getType = (service: KubeObject): string => getStringAt(service, "spec", "type")
 const needsHealthPort = (service: KubeObject): boolean =>
-  typeOf(service) === "LoadBalancer" && getStringAt(service, "spec", "externalTrafficPolicy") === "Local"
+  getType(service) === "LoadBalancer" && getStringAt(service, "spec", "externalTrafficPolicy") === "Local"
 
 const hasSelector = (service: KubeObject): boolean => {
   const selector = getAtPath(service, "spec", "selector")
@@ -35,43 +35,43 @@ const hasSelector = (service: KubeObject): boolean => {
 /** Returns the rules of Services, which take their cluster IPs and node ports from `allocator`. */
 export function createServiceRules(allocator: ServiceAllocator): KindRules {
   return {
-    defaults,
+    applyDefaults,
     prepare,
     validate: (object, old, subresource) => validateService(object, old, subresource, allocator.portRange),
     allocate: (object, old) => allocate(allocator, object, old),
     names: "rfc1035",
-    createOnUpdate: true,
-    deleteReturnsObject: true,
-    statusSubresource: true,
+    canCreateOnUpdate: true,
+    shouldReturnDeletedObject: true,
+    hasStatusSubresource: true,
     selectable: {
       "spec.clusterIP": (object) => getStringAt(object, "spec", "clusterIP"),
-      "spec.type": typeOf,
+      "spec.type": getType,
     },
   }
 }
 
-function specOf(service: KubeObject): JsonObject {
+function ensureSpec(service: KubeObject): JsonObject {
   service.spec ??= {}
   return service.spec
 }
 
-function portsOf(service: KubeObject): JsonObject[] {
+function getPorts(service: KubeObject): JsonObject[] {
   return getArrayAt(service, "spec", "ports").filter(isObject)
 }
 
-function defaults(service: KubeObject): void {
-  const spec = specOf(service)
+function applyDefaults(service: KubeObject): void {
+  const spec = ensureSpec(service)
   spec["type"] ??= "ClusterIP"
   spec["sessionAffinity"] ??= "None"
   if (spec["sessionAffinity"] === "None") delete spec["sessionAffinityConfig"]
   else spec["sessionAffinityConfig"] ??= { clientIP: { timeoutSeconds: 10_800 } }
-  for (const port of portsOf(service)) {
+  for (const port of getPorts(service)) {
     port["protocol"] ??= "TCP"
     port["targetPort"] ??= port["port"]
   }
   if (isExternallyAccessible(service)) spec["externalTrafficPolicy"] ??= "Cluster"
   if (hasClusterIp(service)) spec["internalTrafficPolicy"] ??= "Cluster"
-  if (typeOf(service) === "LoadBalancer") {
+  if (getType(service) === "LoadBalancer") {
     spec["allocateLoadBalancerNodePorts"] ??= true
     for (const entry of getArrayAt(service, "status", "loadBalancer", "ingress")) {
       if (isObject(entry) && typeof entry["ip"] === "string") entry["ipMode"] ??= "VIP"
@@ -93,7 +93,7 @@ function prepare(service: KubeObject, old: KubeObject | undefined, subresource: 
     return
   }
   service.status = old?.status === undefined ? { loadBalancer: {} } : cloneJson(old.status)
-  if (typeOf(service) !== "LoadBalancer") service.status["loadBalancer"] = {}
+  if (getType(service) !== "LoadBalancer") service.status["loadBalancer"] = {}
   if (old === undefined) return
   keepAllocated(service, old)
   dropForType(service, old)
@@ -101,7 +101,7 @@ function prepare(service: KubeObject, old: KubeObject | undefined, subresource: 
 
 /** Keeps allocated addresses and ports that an update omits. */
 function keepAllocated(service: KubeObject, old: KubeObject): void {
-  const spec = specOf(service)
+  const spec = ensureSpec(service)
   if (hasClusterIp(service) && hasClusterIp(old)) {
     if (spec["clusterIP"] === undefined && spec["clusterIPs"] === undefined) {
       copyFields(old, service, ["clusterIP", "clusterIPs"])
@@ -118,9 +118,9 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
       if (spec[field] === undefined) copyFields(old, service, [field])
   }
   if (hasNodePorts(service) && mayHaveNodePorts(old)) {
-    for (const port of portsOf(service)) {
+    for (const port of getPorts(service)) {
       if (port["nodePort"] !== undefined) continue
-      const before = portsOf(old).find(
+      const before = getPorts(old).find(
         (previous) => previous["port"] === port["port"] && previous["protocol"] === port["protocol"],
       )
       if (before?.["nodePort"] !== undefined) port["nodePort"] = before["nodePort"]
@@ -133,13 +133,13 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
 function copyFields(from: KubeObject, to: KubeObject, fields: readonly string[]): void {
   for (const field of fields) {
     const value = getAtPath(from, "spec", field)
-    if (value !== undefined) specOf(to)[field] = cloneJson(value)
+    if (value !== undefined) ensureSpec(to)[field] = cloneJson(value)
   }
 }
 
 /** Drops unchanged fields of the previous Service type. Changed fields stay, so that validation rejects them. */
 function dropForType(service: KubeObject, old: KubeObject): void {
-  const spec = specOf(service)
+  const spec = ensureSpec(service)
   const drop = (field: string) => {
     if (isJsonEqual(spec[field], getAtPath(old, "spec", field))) delete spec[field]
   }
@@ -148,14 +148,14 @@ function dropForType(service: KubeObject, old: KubeObject): void {
       drop(field)
   }
   if (mayHaveNodePorts(old) && !mayHaveNodePorts(service)) {
-    for (const [i, port] of portsOf(service).entries()) {
-      const before = portsOf(old).find((previous) => previous["nodePort"] === port["nodePort"]) ?? portsOf(old)[i]
+    for (const [i, port] of getPorts(service).entries()) {
+      const before = getPorts(old).find((previous) => previous["nodePort"] === port["nodePort"]) ?? getPorts(old)[i]
       if (before?.["nodePort"] === port["nodePort"]) delete port["nodePort"]
     }
   }
   if (needsHealthPort(old) && !needsHealthPort(service)) drop("healthCheckNodePort")
   if (isExternallyAccessible(old) && !isExternallyAccessible(service)) drop("externalTrafficPolicy")
-  if (typeOf(old) === "LoadBalancer" && typeOf(service) !== "LoadBalancer") {
+  if (getType(old) === "LoadBalancer" && getType(service) !== "LoadBalancer") {
     drop("allocateLoadBalancerNodePorts")
     drop("loadBalancerClass")
   }
@@ -166,16 +166,16 @@ function allocate(
   service: KubeObject,
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
-  const spec = specOf(service)
+  const spec = ensureSpec(service)
   if (!hasClusterIp(service)) return []
-  const causes = [...families(allocator, service, old)]
+  const causes = [...assignFamilies(allocator, service, old)]
   if (causes.length > 0) return causes
   if (isHeadless(service)) spec["clusterIPs"] = ["None"]
-  else causes.push(...clusterAddresses(allocator, service, old))
-  if (mayHaveNodePorts(service)) causes.push(...nodePorts(allocator, service, old))
+  else causes.push(...assignClusterIps(allocator, service, old))
+  if (mayHaveNodePorts(service)) causes.push(...assignNodePorts(allocator, service, old))
   checkHealthPort(allocator, spec["healthCheckNodePort"])
   if (needsHealthPort(service) && spec["healthCheckNodePort"] === undefined) {
-    spec["healthCheckNodePort"] = allocator.nodePort("TCP", new Set(usedPorts(service)))
+    spec["healthCheckNodePort"] = allocator.findFreeNodePort("TCP", new Set(listUsedPorts(service)))
   }
   return causes
 }
@@ -188,12 +188,12 @@ function checkHealthPort({ portRange: [first, last] }: ServiceAllocator, port: u
   throw new ApiError(500, "InternalError", `Internal error occurred: ${message}`, { causes: [{ message }] })
 }
 
-function families(
+function assignFamilies(
   allocator: ServiceAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
-  const spec = specOf(service)
+  const spec = ensureSpec(service)
   const [primary = "IPv4", secondary] = allocator.families
   const wanted = getArrayAt(service, "spec", "ipFamilies").map(formatValue)
   const clusterIps = getArrayAt(service, "spec", "clusterIPs")
@@ -207,7 +207,7 @@ function families(
       return [invalidValue(`spec.ipFamilies[${i}]`, family, "not configured on this cluster")]
     }
   }
-  if (isHeadless(service) && !hasSelector(service)) return headlessFamilies(spec, wanted, primary)
+  if (isHeadless(service) && !hasSelector(service)) return assignHeadlessFamilies(spec, wanted, primary)
   const policy = spec["ipFamilyPolicy"] ?? (clusterIps.length > 1 ? "RequireDualStack" : "SingleStack")
   if (policy === "RequireDualStack" && secondary === undefined) {
     return [invalidValue("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services")]
@@ -231,7 +231,7 @@ function families(
 }
 
 /** Sets the IP families of a headless Service without a selector, which can be dual-stack in any cluster. */
-function headlessFamilies(spec: JsonObject, wanted: string[], primary: string): readonly StatusCause[] {
+function assignHeadlessFamilies(spec: JsonObject, wanted: string[], primary: string): readonly StatusCause[] {
   spec["ipFamilyPolicy"] ??= "RequireDualStack"
   if (wanted.length === 0) wanted.push(primary)
   if (spec["ipFamilyPolicy"] !== "SingleStack" && wanted.length === 1)
@@ -240,32 +240,32 @@ function headlessFamilies(spec: JsonObject, wanted: string[], primary: string): 
   return []
 }
 
-function clusterAddresses(
+function assignClusterIps(
   allocator: ServiceAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
-  const spec = specOf(service)
+  const spec = ensureSpec(service)
   const wanted = getArrayAt(service, "spec", "clusterIPs").map(formatValue)
   if (wanted.length === 0 && getStringAt(spec, "clusterIP") !== "") wanted.push(getStringAt(spec, "clusterIP"))
   const previous = getArrayAt(old, "spec", "clusterIPs")
   const result: string[] = []
-  const crossed = wrongFamilies(service, wanted)
-  if (crossed.length > 0) return crossed
+  const mismatches = findFamilyMismatches(service, wanted)
+  if (mismatches.length > 0) return mismatches
   for (const [i, family] of getArrayAt(service, "spec", "ipFamilies").map(formatValue).entries()) {
     const requested = wanted[i]
     if (requested !== undefined) {
-      const owned = previous.includes(requested)
+      const isOwned = previous.includes(requested)
       const fail = (reason: string) =>
         invalidValue("spec.clusterIPs", [requested], `failed to allocate IP ${requested}: ${reason}`)
-      if (!owned && !allocator.covers(requested)) {
+      if (!isOwned && !allocator.covers(requested)) {
         return [fail("the provided network does not match the current range")]
       }
-      if (!owned && allocator.isAddressInUse(requested)) return [fail("provided IP is already allocated")]
+      if (!isOwned && allocator.isAddressInUse(requested)) return [fail("provided IP is already allocated")]
       result.push(requested)
       continue
     }
-    const free = allocator.address(family === "IPv6" ? "IPv6" : "IPv4")
+    const free = allocator.findFreeAddress(family === "IPv6" ? "IPv6" : "IPv4")
     if (free === undefined)
       return [invalidValue(`spec.clusterIPs[${i}]`, "", "failed to allocate a serviceIP: range is full")]
     result.push(free)
@@ -275,7 +275,7 @@ function clusterAddresses(
   return []
 }
 
-function wrongFamilies(service: KubeObject, wanted: readonly string[]): readonly StatusCause[] {
+function findFamilyMismatches(service: KubeObject, wanted: readonly string[]): readonly StatusCause[] {
   return getArrayAt(service, "spec", "ipFamilies")
     .map(formatValue)
     .flatMap((family, i) => {
@@ -286,20 +286,20 @@ function wrongFamilies(service: KubeObject, wanted: readonly string[]): readonly
     })
 }
 
-function usedPorts(service: KubeObject): string[] {
-  return portsOf(service)
+function listUsedPorts(service: KubeObject): string[] {
+  return getPorts(service)
     .filter((port) => port["nodePort"] !== undefined)
     .map((port) => `${getStringAt(port, "protocol")}/${formatValue(port["nodePort"])}`)
 }
 
-function nodePorts(
+function assignNodePorts(
   allocator: ServiceAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
-  const previous = new Set(old === undefined ? [] : usedPorts(old))
+  const previous = new Set(old === undefined ? [] : listUsedPorts(old))
   const own = new Set<string>()
-  for (const [i, port] of portsOf(service).entries()) {
+  for (const [i, port] of getPorts(service).entries()) {
     const number = port["nodePort"]
     if (typeof number !== "number") continue
     const field = `spec.ports[${i}].nodePort`
@@ -311,14 +311,15 @@ function nodePorts(
     }
     own.add(id)
   }
-  for (const [i, port] of portsOf(service).entries()) {
+  for (const [i, port] of getPorts(service).entries()) {
     if (port["nodePort"] !== undefined || !hasNodePorts(service)) continue
     const protocol = getStringAt(port, "protocol")
     // Ports that differ only in their protocol share one node port.
-    const twin = portsOf(service).find((other) => other["port"] === port["port"] && other["nodePort"] !== undefined)
+    const twin = getPorts(service).find((other) => other["port"] === port["port"] && other["nodePort"] !== undefined)
     const shared = typeof twin?.["nodePort"] === "number" ? twin["nodePort"] : undefined
-    const usable = shared !== undefined && !own.has(`${protocol}/${shared}`) && !allocator.isPortInUse(shared, protocol)
-    const free = usable ? shared : allocator.nodePort(protocol, own)
+    const isUsable =
+      shared !== undefined && !own.has(`${protocol}/${shared}`) && !allocator.isPortInUse(shared, protocol)
+    const free = isUsable ? shared : allocator.findFreeNodePort(protocol, own)
     if (free === undefined)
       return [invalidValue(`spec.ports[${i}].nodePort`, 0, "failed to allocate a nodePort: range is full")]
     port["nodePort"] = free

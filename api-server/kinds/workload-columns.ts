@@ -14,7 +14,7 @@ import type { TableColumn } from "./kind.ts"
 
 // Table columns of the workload kinds in `kubectl get all`.
 
-const number =
+const renderNumber =
   (...path: readonly (string | number)[]): CellRenderer =>
   (object) =>
     Number(getAtPath(object, ...path) ?? 0)
@@ -29,16 +29,16 @@ function defineTemplateColumns(...path: readonly string[]): TableColumn[] {
   return [defineWideColumn("Containers", render("name")), defineWideColumn("Images", render("image"))]
 }
 
-const selector: CellRenderer = (object) =>
+const renderSelector: CellRenderer = (object) =>
   formatLabels(getAtPath(object, "spec", "selector", "matchLabels") ?? getAtPath(object, "spec", "selector"))
 const template = defineTemplateColumns("spec")
-const selected = defineWideColumn("Selector", selector)
-const ofReplicas: CellRenderer = (object) =>
+const selected = defineWideColumn("Selector", renderSelector)
+const renderReadyReplicas: CellRenderer = (object) =>
   `${Number(getAtPath(object, "status", "readyReplicas") ?? 0)}/${Number(getAtPath(object, "spec", "replicas") ?? 1)}`
 
 export const deploymentColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Ready", ofReplicas),
+  defineColumn("Ready", renderReadyReplicas),
   defineColumn("Up-to-date", (o) => formatValue(getAtPath(o, "status", "updatedReplicas") ?? 0)),
   defineColumn("Available", (o) => formatValue(getAtPath(o, "status", "availableReplicas") ?? 0)),
   ageColumn,
@@ -47,11 +47,11 @@ export const deploymentColumns: readonly TableColumn[] = [
 ]
 export const daemonSetColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Desired", number("status", "desiredNumberScheduled"), "integer"),
-  defineColumn("Current", number("status", "currentNumberScheduled"), "integer"),
-  defineColumn("Ready", number("status", "numberReady"), "integer"),
-  defineColumn("Up-to-date", number("status", "updatedNumberScheduled"), "integer"),
-  defineColumn("Available", number("status", "numberAvailable"), "integer"),
+  defineColumn("Desired", renderNumber("status", "desiredNumberScheduled"), "integer"),
+  defineColumn("Current", renderNumber("status", "currentNumberScheduled"), "integer"),
+  defineColumn("Ready", renderNumber("status", "numberReady"), "integer"),
+  defineColumn("Up-to-date", renderNumber("status", "updatedNumberScheduled"), "integer"),
+  defineColumn("Available", renderNumber("status", "numberAvailable"), "integer"),
   defineColumn("Node Selector", (object) =>
     formatLabels(getAtPath(object, "spec", "template", "spec", "nodeSelector")),
   ),
@@ -61,16 +61,16 @@ export const daemonSetColumns: readonly TableColumn[] = [
 ]
 export const replicaSetColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Desired", number("spec", "replicas"), "integer"),
-  defineColumn("Current", number("status", "replicas"), "integer"),
-  defineColumn("Ready", number("status", "readyReplicas"), "integer"),
+  defineColumn("Desired", renderNumber("spec", "replicas"), "integer"),
+  defineColumn("Current", renderNumber("status", "replicas"), "integer"),
+  defineColumn("Ready", renderNumber("status", "readyReplicas"), "integer"),
   ageColumn,
   ...template,
   selected,
 ]
 export const statefulSetColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Ready", ofReplicas),
+  defineColumn("Ready", renderReadyReplicas),
   ageColumn,
   ...template,
 ]

@@ -18,93 +18,93 @@ export function applyJsonPatch(target: unknown, patch: unknown): unknown {
   let document = cloneJson(target)
   for (const operation of patch) {
     if (!isObject(operation)) throw badRequestError("error decoding patch: an operation is not an object")
-    document = perform(document, operation)
+    document = applyOperation(document, operation)
   }
   return document
 }
 
-function perform(document: unknown, operation: JsonObject): unknown {
-  const path = pointer(operation["path"])
-  const has = Object.hasOwn(operation, "value")
+function applyOperation(document: unknown, operation: JsonObject): unknown {
+  const path = parsePointer(operation["path"])
+  const hasValue = Object.hasOwn(operation, "value")
   switch (operation["op"]) {
     case "add":
-      if (!has) throw refused()
+      if (!hasValue) throw createRejection()
       return add(document, path, cloneJson(operation["value"]))
     case "remove":
       return remove(document, path)
     case "replace":
-      if (!has) throw refused()
+      if (!hasValue) throw createRejection()
       // kube-apiserver treats the replacement of a missing value as an addition.
       if (read(document, path) === undefined) return add(document, path, cloneJson(operation["value"]))
       return add(remove(document, path), path, cloneJson(operation["value"]))
     case "move": {
-      const from = pointer(operation["from"])
+      const from = parsePointer(operation["from"])
       const value = read(document, from)
-      if (value === undefined) throw refused()
+      if (value === undefined) throw createRejection()
       return add(remove(document, from), path, value)
     }
     case "copy": {
-      const value = read(document, pointer(operation["from"]))
-      if (value === undefined) throw refused()
+      const value = read(document, parsePointer(operation["from"]))
+      if (value === undefined) throw createRejection()
       return add(document, path, cloneJson(value))
     }
     case "test":
-      if (!isJsonEqual(read(document, path) ?? null, operation["value"] ?? null)) throw refused()
+      if (!isJsonEqual(read(document, path) ?? null, operation["value"] ?? null)) throw createRejection()
       return document
     default:
-      throw refused()
+      throw createRejection()
   }
 }
 
 // Returns a generic error. kube-apiserver hides the cause in the same way.
-function refused(): ApiError {
+function createRejection(): ApiError {
   return new ApiError(422, "Invalid", "the server rejected our request due to an error in our request", {})
 }
 
 /** Parses a JSON Pointer (RFC 6901). */
-function pointer(value: unknown): string[] {
-  if (typeof value !== "string" || (value !== "" && !value.startsWith("/"))) throw refused()
+function parsePointer(value: unknown): string[] {
+  if (typeof value !== "string" || (value !== "" && !value.startsWith("/"))) throw createRejection()
   return value
     .split("/")
     .slice(1)
     .map((part) => part.replaceAll("~1", "/").replaceAll("~0", "~"))
 }
 
-function index(step: string, end: number): number {
-  if (!/^(?:0|[1-9]\d{0,8})$/.test(step) || Number(step) > end) throw refused()
+function parseIndex(step: string, end: number): number {
+  if (!/^(?:0|[1-9]\d{0,8})$/.test(step) || Number(step) > end) throw createRejection()
   return Number(step)
 }
 
 function read(document: unknown, path: readonly string[]): unknown {
   let current = document
   for (const step of path) {
-    if (Array.isArray(current)) current = current[index(step, current.length - 1)]
+    if (Array.isArray(current)) current = current[parseIndex(step, current.length - 1)]
     else if (isObject(current) && Object.hasOwn(current, step)) current = current[step]
     else return undefined
   }
   return current
 }
 
-function parent(document: unknown, path: readonly string[]): { container: unknown; step: string } {
+function findParent(document: unknown, path: readonly string[]): { container: unknown; step: string } {
   const container = read(document, path.slice(0, -1))
   return { container, step: path.at(-1) ?? "" }
 }
 
 function add(document: unknown, path: readonly string[], value: unknown): unknown {
   if (path.length === 0) return value
-  const { container, step } = parent(document, path)
+  const { container, step } = findParent(document, path)
   if (Array.isArray(container)) {
-    container.splice(step === "-" ? container.length : index(step, container.length), 0, value)
+    container.splice(step === "-" ? container.length : parseIndex(step, container.length), 0, value)
   } else if (isObject(container)) setField(container, step, value)
-  else throw refused()
+  else throw createRejection()
   return document
 }
 
 function remove(document: unknown, path: readonly string[]): unknown {
   if (path.length === 0) return null
-  const { container, step } = parent(document, path)
-  if (Array.isArray(container)) container.splice(index(step, container.length - 1), 1)
+  const { container, step } = findParent(document, path)
+  if (Array.isArray(container)) container.splice(parseIndex(step, container.length - 1), 1)
   else if (isObject(container) && Object.hasOwn(container, step)) delete container[step]
-  else throw refused()
+  else throw createRejection()
   return document
 }

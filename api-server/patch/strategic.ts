@@ -29,20 +29,20 @@ const setFields = new Set(["finalizers", "podCIDRs"])
 
 interface ListRule {
   readonly key?: string
-  readonly merge: boolean
+  readonly shouldMerge: boolean
 }
 
-function listRule(schema: OpenApiSchema | undefined, field: string, parent: OpenApiSchema | undefined): ListRule {
+function getListRule(schema: OpenApiSchema | undefined, field: string, parent: OpenApiSchema | undefined): ListRule {
   if (schema !== undefined) {
     const key = schema["x-kubernetes-patch-merge-key"]
-    if (key !== undefined) return { key, merge: true }
-    return { merge: schema["x-kubernetes-patch-strategy"] === "merge" }
+    if (key !== undefined) return { key, shouldMerge: true }
+    return { shouldMerge: schema["x-kubernetes-patch-strategy"] === "merge" }
   }
   // The parent's schema does not declare this list, so it is replaced.
   if (parent?.properties !== undefined && parent["x-kubernetes-preserve-unknown-fields"] !== true)
-    return { merge: false }
+    return { shouldMerge: false }
   const key = Object.hasOwn(keysByField, field) ? keysByField[field] : field === "ports" ? "containerPort" : undefined
-  return key === undefined ? { merge: setFields.has(field) } : { key, merge: true }
+  return key === undefined ? { shouldMerge: setFields.has(field) } : { key, shouldMerge: true }
 }
 
 /**
@@ -99,9 +99,9 @@ function mergeLists(
   old: unknown,
   patch: readonly unknown[],
 ): unknown[] {
-  const rule = listRule(schema, field, parent)
-  const replace = patch.some((item) => isObject(item) && item["$patch"] === "replace")
-  if (!rule.merge || replace || !Array.isArray(old)) {
+  const rule = getListRule(schema, field, parent)
+  const shouldReplace = patch.some((item) => isObject(item) && item["$patch"] === "replace")
+  if (!rule.shouldMerge || shouldReplace || !Array.isArray(old)) {
     return patch.filter((item) => !(isObject(item) && typeof item["$patch"] === "string")).map(copyPatchValue)
   }
   if (rule.key === undefined) {
@@ -121,28 +121,28 @@ function mergeLists(
     } else if (isObject(previous)) result[position] = mergeMaps(schema?.items, previous, item)
     else added.push(mergeMaps(schema?.items, {}, item))
   }
-  return inPatchOrder(result, added, patch, (item) => (isObject(item) ? getField(item, key) : undefined))
+  return sortInPatchOrder(result, added, patch, (item) => (isObject(item) ? getField(item, key) : undefined))
 }
 
 /**
  * Orders the merged items. Those in the patch follow its order, the others keep their position, and new ones follow their
  * neighbor.
  */
-function inPatchOrder(
+function sortInPatchOrder(
   kept: readonly unknown[],
   added: readonly unknown[],
   patch: readonly unknown[],
-  idOf: (item: unknown) => unknown,
+  getId: (item: unknown) => unknown,
 ): unknown[] {
-  const rank = (item: unknown) => patch.findIndex((wanted) => isJsonEqual(idOf(wanted), idOf(item)))
+  const rank = (item: unknown) => patch.findIndex((wanted) => isJsonEqual(getId(wanted), getId(item)))
   const named = [...kept.filter((item) => rank(item) >= 0), ...added].sort((a, b) => rank(a) - rank(b))
   const others = kept.filter((item) => rank(item) < 0)
-  const positionOf = (item: unknown) => kept.indexOf(item)
+  const getPosition = (item: unknown) => kept.indexOf(item)
   const result: unknown[] = []
   let next = 0
   for (const item of named) {
-    const position = positionOf(item)
-    const before = others.slice(next).findIndex((other) => positionOf(other) > position)
+    const position = getPosition(item)
+    const before = others.slice(next).findIndex((other) => getPosition(other) > position)
     const count = position < 0 ? 0 : before < 0 ? others.length - next : before
     result.push(...others.slice(next, next + count), item)
     next += count
@@ -153,9 +153,9 @@ function inPatchOrder(
 function reorder(schema: OpenApiSchema | undefined, target: JsonObject, field: string, order: unknown): void {
   const list = getField(target, field)
   if (!Array.isArray(list) || !Array.isArray(order)) return
-  const { key } = listRule(getFieldSchema(schema, field), field, schema)
-  const idOf = (item: unknown) => (key !== undefined && isObject(item) ? getField(item, key) : item)
-  setField(target, field, inPatchOrder(list, [], order, idOf))
+  const { key } = getListRule(getFieldSchema(schema, field), field, schema)
+  const getId = (item: unknown) => (key !== undefined && isObject(item) ? getField(item, key) : item)
+  setField(target, field, sortInPatchOrder(list, [], order, getId))
 }
 
 function withoutDirectives(value: JsonObject): JsonObject {

@@ -16,7 +16,7 @@ const environment = new Environment({ unlistedVariablesAreDyn: true, homogeneous
     return family !== 0 && rest.length === 0 && /^\d{1,3}$/.test(bits) && Number(bits) <= (family === 4 ? 32 : 128)
   })
 
-type Compiled = { readonly run: ParseResult; readonly transition: boolean } | { readonly error: string }
+type Compiled = { readonly run: ParseResult; readonly isTransitionRule: boolean } | { readonly error: string }
 const compiled = new Map<string, Compiled>()
 
 /**
@@ -45,7 +45,7 @@ function visit(
   if (Array.isArray(value)) {
     const keys = schema["x-kubernetes-list-type"] === "map" ? (schema["x-kubernetes-list-map-keys"] ?? []) : []
     for (const [i, item] of value.entries())
-      visit(schema.items, item, counterpart(keys, item, old), `${path}[${i}]`, out)
+      visit(schema.items, item, findOldItem(keys, item, old), `${path}[${i}]`, out)
   } else if (isObject(value)) {
     for (const key of Object.keys(value)) {
       const before = isObject(old) ? getField(old, key) : undefined
@@ -55,7 +55,7 @@ function visit(
 }
 
 /** Finds the old version of a list item by its keys. Items of unkeyed lists cannot be correlated. */
-function counterpart(keys: readonly string[], item: unknown, old: unknown): unknown {
+function findOldItem(keys: readonly string[], item: unknown, old: unknown): unknown {
   if (keys.length === 0 || !Array.isArray(old) || !isObject(item)) return undefined
   return old.find((before) => isObject(before) && keys.every((key) => getField(before, key) === getField(item, key)))
 }
@@ -76,16 +76,16 @@ function checkRule(
     out.push(omitUndefined({ reason: rule.reason ?? "FieldValueInvalid", message, field: field || undefined }))
   }
   if ("error" in program) return fail(`rule compile error: ${program.error}`)
-  if (program.transition && old === undefined && rule.optionalOldSelf !== true) return
+  if (program.isTransitionRule && old === undefined && rule.optionalOldSelf !== true) return
   const context = omitUndefined<Record<string, unknown>>({ self: toCel(value), oldSelf: toCel(old) })
   try {
-    if (program.run(context) !== true) fail(messageOf(rule, context))
+    if (program.run(context) !== true) fail(formatRuleMessage(rule, context))
   } catch (error) {
     fail(`evaluation error: ${describeError(error)}`)
   }
 }
 
-function messageOf(rule: ValidationRule, context: Record<string, unknown>): string {
+function formatRuleMessage(rule: ValidationRule, context: Record<string, unknown>): string {
   if (rule.messageExpression !== undefined) {
     const program = compile(rule.messageExpression)
     try {
@@ -102,7 +102,7 @@ function compile(text: string): Compiled {
   let program = compiled.get(text)
   if (program === undefined) {
     try {
-      program = { run: environment.parse(text), transition: /\boldSelf\b/.test(text) }
+      program = { run: environment.parse(text), isTransitionRule: /\boldSelf\b/.test(text) }
     } catch (error) {
       program = { error: describeError(error) }
     }

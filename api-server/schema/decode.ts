@@ -10,16 +10,18 @@ import { getFieldSchema } from "./shape.ts"
 export function findTypeError(schema: OpenApiSchema | undefined, value: unknown, path: string): string | undefined {
   if (schema === undefined || value === null || value === undefined) return undefined
   if (!matchesSchemaType(schema, value)) {
-    return `json: cannot unmarshal ${goName(value)} into Go struct field ${path} of type ${goType(schema)}`
+    return `json: cannot unmarshal ${getGoValueName(value)} into Go struct field ${path} of type ${getGoTypeName(schema)}`
   }
-  if (Array.isArray(value)) return firstTypeError(value.map((item) => [schema.items, item, path] as const))
+  if (Array.isArray(value)) return findFirstTypeError(value.map((item) => [schema.items, item, path] as const))
   if (!isObject(value)) return undefined
-  return firstTypeError(
+  return findFirstTypeError(
     Object.keys(value).map((key) => [getFieldSchema(schema, key), getField(value, key), `${path}.${key}`] as const),
   )
 }
 
-function firstTypeError(parts: readonly (readonly [OpenApiSchema | undefined, unknown, string])[]): string | undefined {
+function findFirstTypeError(
+  parts: readonly (readonly [OpenApiSchema | undefined, unknown, string])[],
+): string | undefined {
   for (const [schema, value, path] of parts) {
     const error = findTypeError(schema, value, path)
     if (error !== undefined) return error
@@ -27,7 +29,7 @@ function firstTypeError(parts: readonly (readonly [OpenApiSchema | undefined, un
   return undefined
 }
 
-function goName(value: unknown): string {
+function getGoValueName(value: unknown): string {
   if (typeof value === "boolean") return "bool"
   if (typeof value === "bigint") return "number"
   return Array.isArray(value) ? "array" : typeof value
@@ -35,9 +37,9 @@ function goName(value: unknown): string {
 
 const scalars: Readonly<Record<string, string>> = { integer: "int32", boolean: "bool" }
 
-function goType(schema: OpenApiSchema): string {
+function getGoTypeName(schema: OpenApiSchema): string {
   const { type = "interface {}", items, additionalProperties } = schema
-  if (type === "array") return `[]${items === undefined ? "interface {}" : goType(items)}`
+  if (type === "array") return `[]${items === undefined ? "interface {}" : getGoTypeName(items)}`
   if (type !== "object") return scalars[type] ?? type
-  return typeof additionalProperties === "object" ? `map[string]${goType(additionalProperties)}` : "struct"
+  return typeof additionalProperties === "object" ? `map[string]${getGoTypeName(additionalProperties)}` : "struct"
 }

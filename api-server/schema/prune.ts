@@ -14,19 +14,19 @@ export function pruneUnknownFields(
     return value.map((item: unknown, i) => pruneUnknownFields(schema.items, item, `${path}[${i}]`, unknown))
   }
   if (!isObject(value)) return value
-  const open = schema["x-kubernetes-preserve-unknown-fields"] === true || schema.additionalProperties === true
+  const allowsUnknown = schema["x-kubernetes-preserve-unknown-fields"] === true || schema.additionalProperties === true
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     const below = getFieldSchema(schema, key)
     const fieldPath = path === "" ? key : `${path}.${key}`
     if (below !== undefined) setField(result, key, pruneUnknownFields(below, item, fieldPath, unknown))
-    else if (open || embedded(schema, key)) setField(result, key, item)
+    else if (allowsUnknown || isEmbeddedResourceField(schema, key)) setField(result, key, item)
     else unknown.push(fieldPath)
   }
   return result
 }
 
-function embedded(schema: OpenApiSchema, key: string): boolean {
+function isEmbeddedResourceField(schema: OpenApiSchema, key: string): boolean {
   return schema["x-kubernetes-embedded-resource"] === true && ["apiVersion", "kind", "metadata"].includes(key)
 }
 
@@ -40,8 +40,8 @@ export function fillDefaults(schema: OpenApiSchema | undefined, value: unknown):
   if (!isObject(value)) return
   for (const [key, below] of Object.entries(schema.properties ?? {})) {
     const present = getField(value, key)
-    const absent = present === undefined || (present === null && below.nullable !== true)
-    if (absent && below.default !== undefined) setField(value, key, structuredClone(below.default))
+    const isAbsent = present === undefined || (present === null && below.nullable !== true)
+    if (isAbsent && below.default !== undefined) setField(value, key, structuredClone(below.default))
     fillDefaults(below, getField(value, key))
   }
   if (typeof schema.additionalProperties === "object") {
@@ -58,10 +58,10 @@ export function dropZeroValues(schema: OpenApiSchema | undefined, value: unknown
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     const below = getFieldSchema(schema, key)
-    const declared = schema?.properties !== undefined && Object.hasOwn(schema.properties, key)
+    const isDeclared = schema?.properties !== undefined && Object.hasOwn(schema.properties, key)
     const left = dropZeroValues(below, item)
     if (left === null || left === undefined) continue
-    if (declared && below?.nullable !== true && isZero(left)) continue
+    if (isDeclared && below?.nullable !== true && isZero(left)) continue
     setField(result, key, left)
   }
   return result

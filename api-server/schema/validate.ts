@@ -64,7 +64,7 @@ function checkText(schema: OpenApiSchema, value: string, path: string, out: Stat
   if (minLength !== undefined && length < minLength) {
     out.push(invalidValue(path, value, `${path} in body should be at least ${minLength} chars long`))
   }
-  if (pattern !== undefined && compiled(pattern)?.test(value) === false) {
+  if (pattern !== undefined && compilePattern(pattern)?.test(value) === false) {
     out.push(invalidValue(path, value, `${path} in body should match '${pattern}'`))
   }
   const form = format !== undefined && Object.hasOwn(formats, format) ? formats[format] : undefined
@@ -85,7 +85,7 @@ const formats: Readonly<Record<string, (text: string) => boolean>> = {
 }
 
 /** Compiles a pattern. Returns undefined if JavaScript cannot parse it; the pattern is then not enforced. */
-function compiled(pattern: string): RegExp | undefined {
+function compilePattern(pattern: string): RegExp | undefined {
   if (!patterns.has(pattern)) {
     try {
       addToCache(patterns, pattern, new RegExp(pattern, "u"))
@@ -129,7 +129,7 @@ function checkList(schema: OpenApiSchema, value: readonly unknown[], path: strin
   value.forEach((item, i) => check(schema.items, item, `${path}[${i}]`, out))
   const type = schema["x-kubernetes-list-type"]
   const keys = schema["x-kubernetes-list-map-keys"]
-  const identity = (item: unknown): unknown => {
+  const getIdentity = (item: unknown): unknown => {
     if (type !== "map" || keys === undefined || !isObject(item)) return item
     const entries = keys.map((key) => [key, getField(item, key) ?? schema.items?.properties?.[key]?.default])
     return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
@@ -137,7 +137,7 @@ function checkList(schema: OpenApiSchema, value: readonly unknown[], path: strin
   if (type !== "set" && type !== "map" && uniqueItems !== true) return
   const seen = new Set<string>()
   for (const [i, item] of value.entries()) {
-    const id = identity(item)
+    const id = getIdentity(item)
     const text = stringifyExactJson(id)
     if (seen.has(text)) out.push(duplicateValue(`${path}[${i}]`, id))
     seen.add(text)
@@ -152,7 +152,7 @@ function checkMap(
   out: StatusCause[],
 ): void {
   const { minProperties, maxProperties, properties, additionalProperties } = schema
-  const below = (key: string) => (path === "" ? key : `${path}.${key}`)
+  const getChildPath = (key: string) => (path === "" ? key : `${path}.${key}`)
   const size = Object.keys(value).length
   if (minProperties !== undefined && size < minProperties) {
     out.push(invalidValue(path, size, `${path} in body should have at least ${minProperties} properties`))
@@ -161,10 +161,11 @@ function checkMap(
     const text = `Too many: ${size}: must have at most ${maxProperties} items`
     out.push({ reason: "FieldValueTooMany", message: text, field: path })
   }
-  for (const key of schema.required ?? []) if (getField(value, key) === undefined) out.push(requiredField(below(key)))
+  for (const key of schema.required ?? [])
+    if (getField(value, key) === undefined) out.push(requiredField(getChildPath(key)))
   for (const [key, item] of Object.entries(value)) {
-    if (properties !== undefined && Object.hasOwn(properties, key)) check(properties[key], item, below(key), out)
-    else if (typeof additionalProperties === "object") check(additionalProperties, item, below(key), out)
+    if (properties !== undefined && Object.hasOwn(properties, key)) check(properties[key], item, getChildPath(key), out)
+    else if (typeof additionalProperties === "object") check(additionalProperties, item, getChildPath(key), out)
   }
 }
 

@@ -1,7 +1,7 @@
 import { celRule, selectorListField } from "./fields.ts"
 import { enumField, booleanField, integerField, objectField, stringField } from "./schema.ts"
 
-const asn = (description: string, minimum = 0) =>
+const asnField = (description: string, minimum = 0) =>
   integerField({ format: "int64", minimum, maximum: 4_294_967_295, description })
 
 /** The schema of a BGPPeer's `spec` in version v1beta2. */
@@ -41,8 +41,8 @@ export const bgpPeerSchema = objectField(
     holdTime: stringField("BGP hold time to offer (RFC 4271), as a duration such as 90s."),
     interface: stringField("Instead of peerAddress: peer over this interface of the node, unnumbered (RFC 8950)."),
     keepaliveTime: stringField("BGP keepalive interval, as a duration such as 30s."),
-    localASN: asn("AS number to show to this peer instead of myASN.", 1),
-    myASN: asn("Local AS number."),
+    localASN: asnField("AS number to show to this peer instead of myASN.", 1),
+    myASN: asnField("Local AS number."),
     nodeSelectors: selectorListField("Nodes that open the session. Empty: all nodes."),
     password: stringField("TCP MD5 password (RFC 2385)."),
     passwordSecret: objectField(
@@ -55,7 +55,7 @@ export const bgpPeerSchema = objectField(
         namespace: stringField("Ignored: the Secret is read from the namespace this peer is in."),
       },
     ),
-    peerASN: asn("AS number of the peer."),
+    peerASN: asnField("AS number of the peer."),
     peerAddress: stringField("Address of the peer."),
     peerPort: integerField({ minimum: 1, maximum: 16384, default: 179, description: "TCP port of the peer." }),
     routerID: stringField("BGP identifier to send."),

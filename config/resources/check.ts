@@ -27,10 +27,10 @@ function read<Value>(
   schema: TypedSchema<Value>,
   value: unknown,
   path: string,
-  limited: boolean,
+  shouldCheckLimits: boolean,
 ): Result<Value, readonly SchemaProblem[]> {
   const problems: SchemaProblem[] = []
-  const found = visit(schema, value, path, limited, problems)
+  const found = visit(schema, value, path, shouldCheckLimits, problems)
   return problems.length > 0 ? err(problems) : ok(found as Value)
 }
 
@@ -39,43 +39,47 @@ function visit(
   schema: TypedSchema,
   found: unknown,
   path: string,
-  limited: boolean,
+  shouldCheckLimits: boolean,
   problems: SchemaProblem[],
 ): unknown {
   if (problems.length >= maxProblems) return undefined
   // Webhooks parse large integers as BigInt. No field of a spec needs that precision.
   const value = typeof found === "bigint" ? Number(found) : found
-  const { is, called } = types[schema.type]
-  if (!is(value)) {
-    problems.push({ path, rule: `must be ${called}` })
+  const { matches, description } = types[schema.type]
+  if (!matches(value)) {
+    problems.push({ path, rule: `must be ${description}` })
     return undefined
   }
-  if (limited) for (const rule of brokenLimits(schema, value)) problems.push({ path, rule })
+  if (shouldCheckLimits) for (const rule of findViolatedLimits(schema, value)) problems.push({ path, rule })
   const { items, additionalProperties, properties = {}, required = [] } = schema
   if (Array.isArray(value))
     return items === undefined
       ? value
-      : value.map((item, index) => visit(items, item, `${path}[${index}]`, limited, problems))
+      : value.map((item, index) => visit(items, item, `${path}[${index}]`, shouldCheckLimits, problems))
   if (typeof value !== "object") return value
   const fields = new Map(Object.entries(value as object).filter(([, field]) => field !== null && field !== undefined))
   for (const name of required) if (!fields.has(name)) problems.push({ path: `${path}.${name}`, rule: "is required" })
   for (const [name, field] of fields) {
-    const below = Object.hasOwn(properties, name) ? properties[name] : additionalProperties
-    if (below !== undefined) fields.set(name, visit(below, field, `${path}.${name}`, limited, problems))
+    const fieldSchema = Object.hasOwn(properties, name) ? properties[name] : additionalProperties
+    if (fieldSchema !== undefined)
+      fields.set(name, visit(fieldSchema, field, `${path}.${name}`, shouldCheckLimits, problems))
   }
   return Object.fromEntries(fields)
 }
 
-const types: Readonly<Record<TypedSchema["type"], { is: (value: unknown) => boolean; called: string }>> = {
-  string: { is: (value) => typeof value === "string", called: "a string" },
-  integer: { is: Number.isInteger, called: "a whole number" },
-  boolean: { is: (value) => typeof value === "boolean", called: "true or false" },
-  array: { is: Array.isArray, called: "a list" },
-  object: { is: (value) => typeof value === "object" && value !== null && !Array.isArray(value), called: "an object" },
+const types: Readonly<Record<TypedSchema["type"], { matches: (value: unknown) => boolean; description: string }>> = {
+  string: { matches: (value) => typeof value === "string", description: "a string" },
+  integer: { matches: Number.isInteger, description: "a whole number" },
+  boolean: { matches: (value) => typeof value === "boolean", description: "true or false" },
+  array: { matches: Array.isArray, description: "a list" },
+  object: {
+    matches: (value) => typeof value === "object" && value !== null && !Array.isArray(value),
+    description: "an object",
+  },
 }
 
 /** Returns the constraints that a well-typed value violates. */
-function* brokenLimits(schema: TypedSchema, value: unknown): Iterable<string> {
+function* findViolatedLimits(schema: TypedSchema, value: unknown): Iterable<string> {
   const { minLength = 0, maxLength = Infinity, minItems = 0, maxItems = Infinity, pattern, format } = schema
   const {
     minimum = format === "int32" ? -(2 ** 31) : -Infinity,

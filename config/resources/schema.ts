@@ -50,23 +50,23 @@ export type TypeOf<Of extends TypedSchema> = Of extends TypedSchema<infer Value>
 
 /** Options, or only a description. */
 type SchemaDetails = string | SchemaOptions
-const options = (details: SchemaDetails): SchemaOptions =>
+const toOptions = (details: SchemaDetails): SchemaOptions =>
   typeof details === "string" ? { description: details } : details
 
 /** Returns the schema of a string. */
 export const stringField = (details: SchemaDetails = {}): TypedSchema<string> => ({
   type: "string",
-  ...options(details),
+  ...toOptions(details),
 })
 /** Returns the schema of a boolean. */
 export const booleanField = (details: SchemaDetails = {}): TypedSchema<boolean> => ({
   type: "boolean",
-  ...options(details),
+  ...toOptions(details),
 })
 /** Returns the schema of an integer. */
 export const integerField = (details: SchemaDetails = {}): TypedSchema<number> => ({
   type: "integer",
-  ...options(details),
+  ...toOptions(details),
 })
 
 /** A string enum. Its type is `string`, because `validateTypes` accepts other values. */
@@ -81,14 +81,14 @@ export const arrayField = <Item>(
   details: SchemaDetails = {},
 ): TypedSchema<readonly Item[]> => ({
   type: "array",
-  ...options(details),
+  ...toOptions(details),
   items,
 })
 
 /** A map of strings. */
 export const labelsField = (details: SchemaDetails = {}): TypedSchema<Readonly<Record<string, string>>> => ({
   type: "object",
-  ...options(details),
+  ...toOptions(details),
   additionalProperties: stringField(),
 })
 
@@ -106,6 +106,6 @@ export const objectField = <Of extends SchemaFields, Needed extends keyof Of & s
   omitUndefined({
     type: "object",
     required: required.length > 0 ? required : undefined,
-    ...options(details),
+    ...toOptions(details),
     properties,
   })

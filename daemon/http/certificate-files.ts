@@ -62,7 +62,7 @@ export function watchCertificateFiles(
     }
     lastLoggedError = ""
     const pair = read.value
-    if (current?.cert === pair.cert && current.key.holds(pair.key.reveal())) return
+    if (current?.cert === pair.cert && current.key.equals(pair.key.reveal())) return
     current = pair
     changed(pair)
   }

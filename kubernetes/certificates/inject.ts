@@ -59,7 +59,7 @@ export async function injectCaBundle(
   const { resource } = collection
   const path = `${collection.path}/${name}`
   // A CRD's schema may contain int64 values that must survive the round trip.
-  const fetched = await cluster.request({ verb: "get", path, resource, exact: true, signal })
+  const fetched = await cluster.request({ verb: "get", path, resource, hasExactIntegers: true, signal })
   if (!fetched.ok) return isNotFound(fetched.error) ? ok("missing") : fetched
   const object = getObjectAt(fetched.value)
   const wanted = withBundle(object, Buffer.from(caCert).toString("base64"))

@@ -6,23 +6,23 @@ import type { IssuedCertificates, CertificateRequest, PemKeyPair } from "./subpr
 
 // Reads one certificate request from standard input, writes the certificates to standard output, and exits.
 const request = JSON.parse(await text(process.stdin)) as CertificateRequest
-const plain = ({ cert, key }: KeyPair): PemKeyPair => ({ cert, key: key.reveal() })
+const toPemKeyPair = ({ cert, key }: KeyPair): PemKeyPair => ({ cert, key: key.reveal() })
 
-async function fulfil(): Promise<IssuedCertificates> {
+async function issueRequested(): Promise<IssuedCertificates> {
   switch (request.kind) {
     case "ca-and-server": {
       const { ca, server } = await issueCertificates(request.dnsName, request.nowMs)
-      return { ca: plain(ca), server: plain(server) }
+      return { ca: toPemKeyPair(ca), server: toPemKeyPair(server) }
     }
     case "server": {
       const ca = { cert: request.ca.cert, key: new SecretText(request.ca.key) }
-      return { server: plain(await issueServerCertificate(ca, request.dnsName, request.nowMs)) }
+      return { server: toPemKeyPair(await issueServerCertificate(ca, request.dnsName, request.nowMs)) }
     }
     case "self-signed":
-      return { server: plain(await issueSelfSigned(request.nowMs)) }
+      return { server: toPemKeyPair(await issueSelfSigned(request.nowMs)) }
     default:
       return request satisfies never
   }
 }
 
-process.stdout.write(JSON.stringify(await fulfil()))
+process.stdout.write(JSON.stringify(await issueRequested()))

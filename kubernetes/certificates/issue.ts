@@ -23,7 +23,7 @@ export async function issueCertificates(dnsName: string, nowMs: number): Promise
   const keys = await generateKeys()
   const subject = [{ O: ["metallb"] }, { CN: ["cert"] }]
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
-    ...common(nowMs),
+    ...buildCommonFields(nowMs),
     name: new x509.Name(subject).toString(),
     keys,
     extensions: [
@@ -32,7 +32,7 @@ export async function issueCertificates(dnsName: string, nowMs: number): Promise
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   })
-  const ca = pair(cert, keys)
+  const ca = toKeyPair(cert, keys)
   return { ca, server: await issueServerCertificate(ca, dnsName, nowMs) }
 }
 
@@ -41,35 +41,35 @@ export async function issueServerCertificate(ca: KeyPair, dnsName: string, nowMs
   const keys = await generateKeys()
   const issuer = new x509.X509Certificate(ca.cert)
   const cert = await x509.X509CertificateGenerator.create({
-    ...common(nowMs),
+    ...buildCommonFields(nowMs),
     subject: new x509.Name([{ CN: [dnsName] }]).toString(),
     issuer: issuer.subject,
     publicKey: keys.publicKey,
     signingKey: importKey(ca.key),
     extensions: [
-      ...serverExtensions([{ type: "dns", value: dnsName }]),
+      ...buildServerExtensions([{ type: "dns", value: dnsName }]),
       await x509.AuthorityKeyIdentifierExtension.create(issuer),
     ],
   })
-  return pair(cert, keys)
+  return toKeyPair(cert, keys)
 }
 
 /** Issues a self-signed certificate for the metrics port. */
 export async function issueSelfSigned(nowMs: number): Promise<KeyPair> {
   const keys = await generateKeys()
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
-    ...common(nowMs),
+    ...buildCommonFields(nowMs),
     name: "CN=localhost",
     keys,
-    extensions: serverExtensions([
+    extensions: buildServerExtensions([
       { type: "dns", value: "localhost" },
       { type: "ip", value: "127.0.0.1" },
     ]),
   })
-  return pair(cert, keys)
+  return toKeyPair(cert, keys)
 }
 
-const common = (nowMs: number) => ({
+const buildCommonFields = (nowMs: number) => ({
   // A serial number must be positive and have at most 20 octets (RFC 5280 §4.1.2.2).
   serialNumber: `0${randomBytes(16).toString("hex").slice(1)}`,
   notBefore: new Date(nowMs - backdateMs),
@@ -77,7 +77,7 @@ const common = (nowMs: number) => ({
   signingAlgorithm: algorithm,
 })
 
-const serverExtensions = (names: x509.JsonGeneralNames) => [
+const buildServerExtensions = (names: x509.JsonGeneralNames) => [
   new x509.BasicConstraintsExtension(false, undefined, true),
   new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyEncipherment, true),
   new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
@@ -89,7 +89,7 @@ const generateKeys = (): Promise<Keys> => webcrypto.subtle.generateKey(algorithm
 const importKey = (key: SecretText): webcrypto.CryptoKey =>
   createPrivateKey(key.reveal()).toCryptoKey(algorithm, false, ["sign"])
 
-function pair(certificate: x509.X509Certificate, keys: Keys): KeyPair {
+function toKeyPair(certificate: x509.X509Certificate, keys: Keys): KeyPair {
   const key = KeyObject.from(keys.privateKey).export({ type: "pkcs1", format: "pem" })
   return { cert: `${certificate.toString("pem")}\n`, key: new SecretText(String(key)) }
 }

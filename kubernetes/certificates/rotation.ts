@@ -73,7 +73,7 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
     if (signal.aborted) return { kind: "conflict" }
     // Serve after the injection, even if it failed: the API server may already trust this CA.
     const { server } = certificates
-    if (served?.cert !== server.cert || !served.key.holds(server.key.reveal())) {
+    if (served?.cert !== server.cert || !served.key.equals(server.key.reveal())) {
       served = server
       serve(server)
     }

@@ -36,9 +36,9 @@ export async function ensureCertificates(
   const fetched = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
   if (!fetched.ok && !isNotFound(fetched.error)) return fetched
   const secret = fetched.ok ? getObjectAt(fetched.value) : undefined
-  const pems = pemsOf(secret)
+  const pems = decodePems(secret)
   const verdict = checkCertificates(pems, dnsName, nowMs)
-  const present = certificatesOf(pems)
+  const present = toCertificates(pems)
   if (verdict.decision === "keep") return ok({ certificates: present, hasWritten: false })
 
   const reasons = verdict.reasons.map(describeCertificateReason)
@@ -57,17 +57,17 @@ export async function ensureCertificates(
   return written.ok ? ok({ certificates, hasWritten: true }) : err(written.error)
 }
 
-function pemsOf(secret: JsonObject | undefined): CertificatePems {
+function decodePems(secret: JsonObject | undefined): CertificatePems {
   const data = getObjectAt(secret, "data")
   return Object.fromEntries(secretFiles.map((file) => [file, Buffer.from(asString(data[file]), "base64").toString()]))
 }
 
-function certificatesOf(pems: CertificatePems): Certificates {
-  const pair = (cert: CertificateFileName, key: CertificateFileName) => ({
+function toCertificates(pems: CertificatePems): Certificates {
+  const toKeyPair = (cert: CertificateFileName, key: CertificateFileName) => ({
     cert: pems[cert] ?? "",
     key: new SecretText(pems[key] ?? ""),
   })
-  return { ca: pair("ca.crt", "ca.key"), server: pair("tls.crt", "tls.key") }
+  return { ca: toKeyPair("ca.crt", "ca.key"), server: toKeyPair("tls.crt", "tls.key") }
 }
 
 /** Builds the updated Secret. Its resourceVersion ensures that only one controller's write succeeds. */

@@ -28,7 +28,7 @@ export interface IssuedCertificates {
 export async function issueCertificatesInSubprocess(dnsName: string, nowMs: number): Promise<Certificates> {
   const { ca, server } = await runIssuer({ kind: "ca-and-server", dnsName, nowMs })
   if (ca === undefined) throw new Error("no CA was issued")
-  return { ca: secret(ca), server: secret(server) }
+  return { ca: toKeyPair(ca), server: toKeyPair(server) }
 }
 
 /**
@@ -41,7 +41,7 @@ export async function issueServerCertificateInSubprocess(
   nowMs: number,
 ): Promise<KeyPair> {
   const plain = { cert: ca.cert, key: ca.key.reveal() }
-  return secret((await runIssuer({ kind: "server", ca: plain, dnsName, nowMs })).server)
+  return toKeyPair((await runIssuer({ kind: "server", ca: plain, dnsName, nowMs })).server)
 }
 
 /**
@@ -49,10 +49,10 @@ export async function issueServerCertificateInSubprocess(
  * @throws {Error} if that process fails.
  */
 export async function issueSelfSignedInSubprocess(nowMs: number): Promise<KeyPair> {
-  return secret((await runIssuer({ kind: "self-signed", nowMs })).server)
+  return toKeyPair((await runIssuer({ kind: "self-signed", nowMs })).server)
 }
 
-const secret = ({ cert, key }: PemKeyPair): KeyPair => ({ cert, key: new SecretText(key) })
+const toKeyPair = ({ cert, key }: PemKeyPair): KeyPair => ({ cert, key: new SecretText(key) })
 
 const timeoutMs = 60_000
 /** The extension is `.ts` in the sources, and `.mjs` in the image. */
@@ -71,7 +71,7 @@ async function runIssuer(request: CertificateRequest): Promise<IssuedCertificate
   // The request goes to standard input, because it can contain a key and arguments are visible to all local users.
   child.stdin.on("error", () => undefined)
   child.stdin.end(JSON.stringify(request))
-  const [answer, code] = await Promise.all([text(child.stdout), ended])
+  const [output, code] = await Promise.all([text(child.stdout), ended])
   if (code !== 0) throw new Error(`no certificate was issued (exit code ${code})`)
-  return JSON.parse(answer) as IssuedCertificates
+  return JSON.parse(output) as IssuedCertificates
 }

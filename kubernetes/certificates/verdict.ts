@@ -35,20 +35,20 @@ const serverUse = "1.3.6.1.5.5.7.3.1"
 
 /** Decides whether the certificates are valid for `dnsName`. Never throws. */
 export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs: number): CertificateVerdict {
-  const ca = read(pems, "ca.crt", "ca.key", nowMs)
+  const ca = readKeyPair(pems, "ca.crt", "ca.key", nowMs)
   const caReasons = [...ca.reasons]
   // An issuer must have the CA flag (RFC 5280 §4.2.1.9).
   if (ca.certificate?.ca === false) caReasons.push({ kind: "no-ca" })
   if (caReasons.length > 0) return { decision: "renew-all", reasons: caReasons }
 
-  const server = read(pems, "tls.crt", "tls.key", nowMs)
+  const server = readKeyPair(pems, "tls.crt", "tls.key", nowMs)
   const reasons = [...server.reasons]
   if (server.certificate !== undefined) {
     // Ignore the subject's Common Name (RFC 9525 §2).
     if (server.certificate.checkHost(dnsName, { subject: "never" }) === undefined)
       reasons.push({ kind: "wrong-name", dnsName })
     if (!server.certificate.keyUsage?.includes(serverUse)) reasons.push({ kind: "not-for-servers" })
-    if (ca.certificate !== undefined && !signedBy(server.certificate, ca.certificate))
+    if (ca.certificate !== undefined && !isSignedBy(server.certificate, ca.certificate))
       reasons.push({ kind: "not-signed-by-ca" })
   }
   if (reasons.length === 0) return { decision: "keep", reasons }
@@ -56,7 +56,7 @@ export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs:
   return { decision: "renew-all", reasons: [{ kind: "unusable-ca-key" }, ...reasons] }
 }
 
-function read(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key" | "tls.key", nowMs: number) {
+function readKeyPair(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key" | "tls.key", nowMs: number) {
   const reasons: CertificateReason[] = []
   const parse = <T>(file: CertificateFileName, parser: (pem: string) => T): T | undefined => {
     const pem = pems[file] ?? ""
@@ -80,7 +80,7 @@ function read(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key
   return { certificate, key, reasons }
 }
 
-const signedBy = (certificate: X509Certificate, ca: X509Certificate): boolean =>
+const isSignedBy = (certificate: X509Certificate, ca: X509Certificate): boolean =>
   certificate.checkIssued(ca) && certificate.verify(ca.publicKey)
 
 /** Formats a reason for the log. */

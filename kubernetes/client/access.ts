@@ -53,7 +53,7 @@ const timeoutMs = 5_000
 export function createAccessCheck({ cluster, time = systemClock, ...rule }: AccessOptions): AccessCheck {
   const cache = new Map<string, { readonly access: AccessResult; readonly untilMs: number }>()
   const inFlight = new Map<string, Promise<AccessResult>>()
-  let newcomers = 0
+  let newClientReviews = 0
   const counts = { reviews: 0, remembered: 0, refusedAsBusy: 0 }
 
   async function check(authorization: string): Promise<AccessResult> {
@@ -70,26 +70,26 @@ export function createAccessCheck({ cluster, time = systemClock, ...rule }: Acce
     const pending = inFlight.get(key)
     if (pending !== undefined) return pending
     const isNew = known?.access.kind !== "allowed"
-    if (isNew && newcomers >= maxInFlight) {
+    if (isNew && newClientReviews >= maxInFlight) {
       counts.refusedAsBusy++
       const reason = `${maxInFlight} token reviews are already in progress`
       return { kind: "unavailable", text: "Authentication failed: too many concurrent requests", reason }
     }
     counts.reviews++
-    if (isNew) newcomers++
+    if (isNew) newClientReviews++
     const reviewing = review(token)
     inFlight.set(key, reviewing)
     try {
       const access = await reviewing
-      remember(key, access)
+      cacheResult(key, access)
       return access
     } finally {
       inFlight.delete(key)
-      if (isNew) newcomers--
+      if (isNew) newClientReviews--
     }
   }
 
-  function remember(key: string, access: AccessResult): void {
+  function cacheResult(key: string, access: AccessResult): void {
     if (access.kind === "unavailable") return
     cache.delete(key)
     const forMs = access.kind === "allowed" ? allowedMs : refusedMs
@@ -114,7 +114,7 @@ export function createAccessCheck({ cluster, time = systemClock, ...rule }: Acce
         spec: "audience" in rule ? { token, audiences: [rule.audience] } : { token },
       },
     })
-    if (!reviewed.ok) return unavailable("Authentication", reviewed.error)
+    if (!reviewed.ok) return toUnavailableResult("Authentication", reviewed.error)
     const status = getObjectAt(reviewed.value, "status")
     const user = getObjectAt(status, "user")
     const name = asString(user["username"])
@@ -145,7 +145,7 @@ export function createAccessCheck({ cluster, time = systemClock, ...rule }: Acce
         }),
       },
     })
-    if (!authorized.ok) return unavailable(`Authorization for user ${name}`, authorized.error)
+    if (!authorized.ok) return toUnavailableResult(`Authorization for user ${name}`, authorized.error)
     if (getObjectAt(authorized.value, "status")["allowed"] === true) return { kind: "allowed", user: name }
     return { kind: "forbidden", text: `Authorization denied for user ${name}: may not get ${nonResourceURL}` }
   }
@@ -154,7 +154,7 @@ export function createAccessCheck({ cluster, time = systemClock, ...rule }: Acce
 }
 
 // MetalLB's plain manifests lack the right to create reviews. The reason then shows that.
-const unavailable = (description: string, { message }: ApiFailure): AccessResult => ({
+const toUnavailableResult = (description: string, { message }: ApiFailure): AccessResult => ({
   kind: "unavailable",
   text: `${description} failed`,
   reason: message,

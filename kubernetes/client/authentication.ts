@@ -13,11 +13,11 @@ export function describeAuthenticationFailure(config: KubeConfig, thrown: unknow
     if (code === "EACCES") return `${plugin} is not executable`
     // The parser's message is left out, because it would quote the plugin's output, including the token.
     if (thrown instanceof SyntaxError || thrown instanceof TypeError) return `${plugin} printed no ExecCredential`
-    return `${plugin} failed: ${firstLine(message) || "no error output"}`
+    return `${plugin} failed: ${getFirstLine(message) || "no error output"}`
   }
   if (path !== undefined) return `${path} named by the kubeconfig cannot be read (${code})`
   if (/HTTP protocol is not allowed/.test(message)) return "the kubeconfig's server is plain HTTP"
-  return `no credentials for user "${user?.name ?? ""}": ${firstLine(message)}`
+  return `no credentials for user "${user?.name ?? ""}": ${getFirstLine(message)}`
 }
 
-const firstLine = (text: string): string => (text.trim().split("\n")[0] ?? "").slice(0, 200)
+const getFirstLine = (text: string): string => (text.trim().split("\n")[0] ?? "").slice(0, 200)

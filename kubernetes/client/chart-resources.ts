@@ -173,8 +173,8 @@ export class ChartResourceWatcher {
       nodes: [],
       namespaces: [],
     } as ConfigurationFacts)
-    for (const { object, other, text, transient } of compiled.ok ? [] : compiled.error)
-      if (transient !== true && [object.name, other].some((name) => desired.has(`${object.kind} ${name}`)))
+    for (const { object, other, text, isTransient } of compiled.ok ? [] : compiled.error)
+      if (isTransient !== true && [object.name, other].some((name) => desired.has(`${object.kind} ${name}`)))
         errors.push(`${object.kind} ${object.name}: ${text}`)
     return errors
   }
@@ -187,15 +187,15 @@ export class ChartResourceWatcher {
     signal: AbortSignal,
   ): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
     const rejections = new Map<string, string>()
-    const versionsOf = (object: unknown) => `${getResourceVersion(secret)} ${getResourceVersion(object)}`
+    const formatVersions = (object: unknown) => `${getResourceVersion(secret)} ${getResourceVersion(object)}`
     for (const [id, resource] of desired) {
       const current = existing.get(id)?.object
-      if (this.#writtenVersions.get(id) === versionsOf(current)) continue
+      if (this.#writtenVersions.get(id) === formatVersions(current)) continue
       const { resourceVersion, finalizers } = getObjectAt(current, "metadata")
       const metadata = { ...getObjectAt(resource.object, "metadata"), resourceVersion, finalizers }
       const verb = current ? "update" : "create"
       const response = await this.#send(verb, resource, { ...resource.object, metadata }, signal)
-      if (response.ok) this.#writtenVersions.set(id, versionsOf(response.value))
+      if (response.ok) this.#writtenVersions.set(id, formatVersions(response.value))
       else if (isRejection(response.error)) rejections.set(id, response.error.message)
       else return err(response.error)
     }

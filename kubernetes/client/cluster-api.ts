@@ -98,35 +98,35 @@ export function createClusterApi(
 ): KubernetesClusterApi {
   const informers: { stop(): Promise<void> }[] = []
   const events = createEventRecorder(cluster, time)
-  const knownService = (key: string) => started.service?.values.get(key)?.object
-  const knownServices = () => started.service?.values ?? new Map<string, CachedService>()
-  const writer = createStatusWriter(cluster, time, knownService)
+  const getCachedService = (key: string) => started.service?.values.get(key)?.object
+  const getCachedServices = () => started.service?.values ?? new Map<string, CachedService>()
+  const writer = createStatusWriter(cluster, time, getCachedService)
   const started: { service?: Informer<CachedService> } = {}
   const topics = new Map<string, WatchTopic>()
   const getOwnPod = createPodOwnerLookup(cluster, namespace, podName, log)
-  const writing: WriterContext = { cluster, namespace, ownPod: getOwnPod, informer, log, time }
+  const context: WriterContext = { cluster, namespace, getOwnPod, startInformer: addInformer, log, time }
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
-  const states = createConfigurationStateWriter(writing)
+  const states = createConfigurationStateWriter(context)
   const statuses = {
-    layer2: createServiceStatusWriter("layer2", writing),
-    bgp: createServiceStatusWriter("bgp", writing),
+    layer2: createServiceStatusWriter("layer2", context),
+    bgp: createServiceStatusWriter("bgp", context),
   }
-  const sessions = createSessionStateWriter(writing)
-  const findings = createServiceReportWriter(writing)
-  const silentNodes = createSilentNodeReportWriter(writing)
+  const sessions = createSessionStateWriter(context)
+  const findings = createServiceReportWriter(context)
+  const silentNodes = createSilentNodeReportWriter(context)
   const conditions = createServiceConditionWriter(writer, log, time)
-  const readiness = createPodReadinessWriter(cluster, knownServices, log, time)
+  const readiness = createPodReadinessWriter(cluster, getCachedServices, log, time)
   const reports = [findings, silentNodes]
   const writers = [poolStatuses, states, statuses.layer2, statuses.bgp, sessions, ...reports, conditions, readiness]
 
-  function informer<T>(collection: Collection, keep: InformerOptions<T>["keep"]): Informer<T> {
-    const informer = startInformer({ cluster, collection, keep, log, time })
-    informers.push(informer)
-    return informer
+  function addInformer<T>(collection: Collection, keep: InformerOptions<T>["keep"]): Informer<T> {
+    const added = startInformer({ cluster, collection, keep, log, time })
+    informers.push(added)
+    return added
   }
 
-  const serviceTopic = () => {
-    const serviceInformer = informer<CachedService>(serviceCollection, (object, previous) => {
+  const startServiceTopic = () => {
+    const serviceInformer = addInformer<CachedService>(serviceCollection, (object, previous) => {
       const isLoadBalancer = getObjectAt(object, "spec")["type"] === "LoadBalancer"
       // A Service whose type changes is still delivered, so that it does not look deleted.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
@@ -142,9 +142,9 @@ export function createClusterApi(
     return createObjectTopic(serviceInformer, (key, service) => (on) => on.service?.(key, service?.facts))
   }
 
-  const sliceTopic = () =>
+  const startEndpointsTopic = () =>
     createEndpointsTopic(
-      informer(endpointSliceCollection, (object) => {
+      addInformer(endpointSliceCollection, (object) => {
         const facts = toEndpointSliceFacts(object)
         if (facts === undefined)
           log.error(`EndpointSlice ${getCacheKey(object)} has no label kubernetes.io/service-name and is ignored`)
@@ -153,36 +153,36 @@ export function createClusterApi(
       isSpeaker ? started.service : undefined,
     )
 
-  const nodeInformer = once(() => informer(nodeCollection, toNodeFacts))
+  const getNodeInformer = once(() => addInformer(nodeCollection, toNodeFacts))
 
-  const resourceInformers = once(() => {
+  const getResourceInformers = once(() => {
     const collections = Object.entries(configurationCollections(namespace))
     const informers = collections.map(([name, collection]) => {
       const keep = createResourceReader(collection, log)
       // Pools are checked for edits of their status.
-      const watched: typeof keep = (object, previous) => {
+      const observeAndKeep: typeof keep = (object, previous) => {
         if (name === "pools") poolStatuses.observe(object)
         return keep(object, previous)
       }
-      return [name, informer(collection, watched)]
+      return [name, addInformer(collection, observeAndKeep)]
     })
     return Object.fromEntries(informers) as ResourceInformers
   })
-  const namespaceInformer = once(() => informer(namespaceCollection, toNamespaceFacts))
-  const secretInformer = once(() => {
+  const getNamespaceInformer = once(() => addInformer(namespaceCollection, toNamespaceFacts))
+  const getSecretInformer = once(() => {
     // Only the speaker reads Secrets, and only the speaker needs `bgpextras`.
-    watchBgpExtras(writing, readExtras)
-    return informer(secretCollection(namespace), createSecretReader())
+    watchBgpExtras(context, readExtras)
+    return addInformer(secretCollection(namespace), createSecretReader())
   })
 
-  const configurationTopic = (withSecrets: boolean) => {
-    const resources = resourceInformers()
-    const secretsToo = withSecrets ? secretInformer() : undefined
-    const others = [nodeInformer(), namespaceInformer(), ...(secretsToo ? [secretsToo] : [])]
+  const startConfigurationTopic = (hasSecrets: boolean) => {
+    const resources = getResourceInformers()
+    const secrets = hasSecrets ? getSecretInformer() : undefined
+    const others = [getNodeInformer(), getNamespaceInformer(), ...(secrets ? [secrets] : [])]
     return createSnapshotTopic(
       [...Object.values(resources), ...others],
       () => {
-        const facts = toConfigurationFacts(resources, nodeInformer(), namespaceInformer(), secretsToo)
+        const facts = toConfigurationFacts(resources, getNodeInformer(), getNamespaceInformer(), secrets)
         return (on) => on.configuration?.(facts)
       },
       time,
@@ -190,12 +190,12 @@ export function createClusterApi(
   }
 
   /** Creates a topic that delivers the whole collection after each change. */
-  const allOf = <T>(
+  const startListTopic = <T>(
     collection: Collection,
     keep: InformerOptions<T>["keep"],
     deliver: (on: ClusterHandlers, all: readonly T[]) => void,
   ) => {
-    const objects = informer(collection, keep)
+    const objects = addInformer(collection, keep)
     return createSnapshotTopic(
       [objects],
       () => {
@@ -205,56 +205,58 @@ export function createClusterApi(
       time,
     )
   }
-  const podTopic = (labelSelector: string) =>
-    allOf(podCollection(namespace, labelSelector), toSpeakerPodFacts, (on, all) => on.speakerPods?.(all))
-  const reportTopic = () =>
-    allOf(serviceReportCollection(namespace), parseServiceReport, (on, all) => on.serviceReports?.(all))
-  const silentNodeTopic = () =>
-    allOf(silentNodeCollection(namespace), parseSilentNodeReport, (on, all) => on.silentNodes?.(all))
+  const startPodTopic = (labelSelector: string) =>
+    startListTopic(podCollection(namespace, labelSelector), toSpeakerPodFacts, (on, all) => on.speakerPods?.(all))
+  const startServiceReportTopic = () =>
+    startListTopic(serviceReportCollection(namespace), parseServiceReport, (on, all) => on.serviceReports?.(all))
+  const startSilentNodeTopic = () =>
+    startListTopic(silentNodeCollection(namespace), parseSilentNodeReport, (on, all) => on.silentNodes?.(all))
 
-  async function kubeletRenewed(node: string): Promise<string | undefined> {
+  async function readKubeletRenewTime(node: string): Promise<string | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`
     const response = await cluster.request({ verb: "get", path, resource: "leases", timeoutMs: 2_000 })
     return response.ok ? asString(getObjectAt(response.value, "spec")["renewTime"]) : undefined
   }
 
-  function topic(name: string, start: () => WatchTopic): WatchTopic {
+  function getTopic(name: string, start: () => WatchTopic): WatchTopic {
     const found = topics.get(name) ?? start()
     topics.set(name, found)
     return found
   }
 
-  function topicsFor(wanted: WatchSelection): readonly WatchTopic[] {
-    const { services, endpoints, nodes, configuration, passwordSecrets = false } = wanted
-    const { serviceReports, silentNodes, speakerPods } = wanted
+  function selectTopics(selection: WatchSelection): readonly WatchTopic[] {
+    const { services, endpoints, nodes, configuration, passwordSecrets = false } = selection
+    const { serviceReports, silentNodes, speakerPods } = selection
     const configured = passwordSecrets ? "configuration with secrets" : "configuration"
     return [
-      ...(services ? [topic("services", serviceTopic)] : []),
-      ...(endpoints ? [topic("endpoints", sliceTopic)] : []),
+      ...(services ? [getTopic("services", startServiceTopic)] : []),
+      ...(endpoints ? [getTopic("endpoints", startEndpointsTopic)] : []),
       ...(nodes
-        ? [topic("nodes", () => createObjectTopic(nodeInformer(), (name, node) => (on) => on.node?.(name, node)))]
+        ? [getTopic("nodes", () => createObjectTopic(getNodeInformer(), (name, node) => (on) => on.node?.(name, node)))]
         : []),
-      ...(configuration ? [topic(configured, () => configurationTopic(passwordSecrets))] : []),
-      ...(serviceReports ? [topic("service reports", reportTopic)] : []),
-      ...(silentNodes ? [topic("silent nodes", silentNodeTopic)] : []),
-      ...(speakerPods ? [topic(`pods ${speakerPods.labelSelector}`, () => podTopic(speakerPods.labelSelector))] : []),
+      ...(configuration ? [getTopic(configured, () => startConfigurationTopic(passwordSecrets))] : []),
+      ...(serviceReports ? [getTopic("service reports", startServiceReportTopic)] : []),
+      ...(silentNodes ? [getTopic("silent nodes", startSilentNodeTopic)] : []),
+      ...(speakerPods
+        ? [getTopic(`pods ${speakerPods.labelSelector}`, () => startPodTopic(speakerPods.labelSelector))]
+        : []),
     ]
   }
 
   return {
-    watch: (wanted, on) => subscribeToTopics(topicsFor(wanted), on, cluster.server, log),
+    watch: (selection, on) => subscribeToTopics(selectTopics(selection), on, cluster.server, log),
     writeServiceStatus: (write) => writer.write(write),
     recordEvent: (event) => events.record(event),
     recordNodeEvent: (event) => events.recordOnNode(event),
     writePoolStatus: (status) => poolStatuses.write(status),
     reportConfiguration: (report) => states.report(report),
-    desiredServiceStatuses: (desired) => statuses[desired.kind].desire(desired),
-    desiredSessionStates: (desired) => sessions.desire(desired),
-    desiredServiceConditions: (desired) => conditions.desire(desired),
+    setDesiredServiceStatuses: (desired) => statuses[desired.kind].desire(desired),
+    setDesiredSessionStates: (desired) => sessions.desire(desired),
+    setDesiredServiceConditions: (desired) => conditions.desire(desired),
     reportServices: (report) => findings.report(report),
     reportSilentNodes: (report) => silentNodes.report(report),
-    desiredPodReadiness: (node, desired) => readiness.desire(node, desired),
-    kubeletRenewed,
+    setDesiredPodReadiness: (node, desired) => readiness.desire(node, desired),
+    readKubeletRenewTime,
     checkConnection: () => cluster.checkConnection(),
     clearDesiredState() {
       for (const writer of writers) writer.forget()
@@ -274,7 +276,7 @@ export function createClusterApi(
       "services/status": conditions.reconciler.counts(),
     }),
     frrK8s(at) {
-      const host = createFrrK8sHost(at.nodeName, { ...writing, namespace: at.namespace })
+      const host = createFrrK8sHost(at.nodeName, { ...context, namespace: at.namespace })
       informers.push(host.reconciler)
       return host
     },

@@ -22,7 +22,7 @@ export interface Cluster {
   /** Sends a request, and returns the body as a stream that ends when the signal aborts. */
   open(request: ApiRequest): Promise<Result<Readable, ApiFailure>>
   /** Opens a port-forward connection to a Pod's loopback address. */
-  forward(at: PodPort): Promise<Result<Duplex, ApiFailure>>
+  forward(podPort: PodPort): Promise<Result<Duplex, ApiFailure>>
   /** Pings the API server, and fails over to a new connection if it is unresponsive. Has no effect over HTTP/1.1. */
   checkConnection(): void
   counters(): readonly RequestCounter[]
@@ -40,7 +40,7 @@ export interface ApiRequest {
   /** The request body, which is sent as JSON. BigInts are serialized as JSON numbers. */
   readonly body?: unknown
   /** If true, integers above 2⁵³ in the response are parsed as BigInt, which is slower. */
-  readonly exact?: boolean
+  readonly hasExactIntegers?: boolean
   readonly contentType?: string
   readonly signal?: AbortSignal
   /** Timeout for the whole response or, with `open`, for its headers. Default 30 s. */
@@ -60,15 +60,15 @@ export function connectCluster(login: ClusterLogin, time: ClientClock): Cluster 
   async function send(request: ApiRequest, signal: AbortSignal): Promise<Result<Readable, ApiFailure>> {
     let credentials
     try {
-      credentials = await login.credentials()
+      credentials = await login.loadCredentials()
     } catch (thrown) {
-      return err(toUnreachableFailure(login.failure(thrown)))
+      return err(toUnreachableFailure(login.describeFailure(thrown)))
     }
     const startMs = time.monotonicMs()
     const count = (code: string) =>
       counters.count(request.verb, request.resource, code, (time.monotonicMs() - startMs) / 1000)
     try {
-      const response = await connections.send(httpRequest(server, request, signal), credentials)
+      const response = await connections.send(toHttpRequest(server, request, signal), credentials)
       const { status, headers } = response
       const body = decompress(response)
       count(String(status))
@@ -106,21 +106,21 @@ export function connectCluster(login: ClusterLogin, time: ClientClock): Cluster 
         const response = await send(request, signal)
         if (!response.ok) return response
         try {
-          const body = (request.exact ? parseExactJson : parseJson)(await readText(response.value))
+          const body = (request.hasExactIntegers ? parseExactJson : parseJson)(await readText(response.value))
           return body === undefined ? err(toUnreachableFailure(`${server} returned invalid JSON`)) : ok(body)
         } catch (thrown) {
           return err(toTransportFailure(server, thrown))
         }
       }),
     open: (request) => withTimeout(request, (signal) => send(request, signal)),
-    forward: (at) => login.forward(time, at),
+    forward: (podPort) => login.forward(time, podPort),
     checkConnection: () => connections.check(),
     counters: () => counters.read(),
     close: async () => connections.close(),
   }
 }
 
-function httpRequest(server: string, request: ApiRequest, signal: AbortSignal): HttpRequest {
+function toHttpRequest(server: string, request: ApiRequest, signal: AbortSignal): HttpRequest {
   const query = new URLSearchParams()
   for (const [name, value] of Object.entries(request.query ?? {}))
     if (value !== undefined) query.set(name, String(value))

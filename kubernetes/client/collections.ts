@@ -34,6 +34,7 @@ export const selectByName = (collection: Collection, name: string): Collection =
 export const serviceCollection = defineCollection("v1", "services", "Service")
 export const nodeCollection = defineCollection("v1", "nodes", "Node")
 export const namespaceCollection = defineCollection("v1", "namespaces", "Namespace")
+/** Returns the Pods of a namespace that match a label selector. */
 export const podCollection = (namespace: string, labelSelector: string): Collection => ({
   ...defineCollection("v1", "pods", "Pod", namespace),
   labelSelector,
@@ -74,13 +75,13 @@ export const serviceReportCollection = (namespace: string): Collection =>
 export const silentNodeCollection = (namespace: string): Collection =>
   defineCollection(troupeVersion, "silentnodereports", "SilentNodeReport", namespace)
 
-const ofFrrK8s = (resource: string, kind: string, namespace?: string): Collection => ({
+const defineFrrK8sCollection = (resource: string, kind: string, namespace?: string): Collection => ({
   ...defineCollection("frrk8s.metallb.io/v1beta1", resource, kind, namespace),
   installedBy: "frr-k8s",
 })
 
 export const frrK8sCollections = {
-  configurations: (namespace: string) => ofFrrK8s("frrconfigurations", "FRRConfiguration", namespace),
-  sessionStates: (namespace: string) => ofFrrK8s("bgpsessionstates", "BGPSessionState", namespace),
-  nodeStates: ofFrrK8s("frrnodestates", "FRRNodeState"),
+  configurations: (namespace: string) => defineFrrK8sCollection("frrconfigurations", "FRRConfiguration", namespace),
+  sessionStates: (namespace: string) => defineFrrK8sCollection("bgpsessionstates", "BGPSessionState", namespace),
+  nodeStates: defineFrrK8sCollection("frrnodestates", "FRRNodeState"),
 } as const

@@ -35,11 +35,11 @@ interface DesiredState {
 
 /** Reconciles this daemon's ConfigurationState: existence, owner, conditions and overall result. */
 export function createConfigurationStateWriter(context: WriterContext) {
-  const { namespace, informer, log, time } = context
+  const { namespace, startInformer, log, time } = context
   const collection = metallbCollection(namespace, "configurationstates", "ConfigurationState")
   const { path, resource, apiVersion, kind } = collection
   const desiredByName = new Map<string, DesiredState>()
-  const followed = new Set<string>()
+  const watchedNames = new Set<string>()
   const reconciler = startReconciler({ description: "ConfigurationState", workers: 1, reconcile, log, time })
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
@@ -64,7 +64,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
       const { type, fieldManager } = reporters[reporter]
       const message = report.condition.message.slice(0, messageLimit)
       const condition = { type, ...report.condition, message, lastTransitionTime: report.reported }
-      const present = conditionsOf(latest).find((entry) => entry["type"] === type)
+      const present = getConditions(latest).find((entry) => entry["type"] === type)
       if (Object.entries(condition).every(([field, value]) => present?.[field] === value)) continue
       const written = await send({
         verb: "patch",
@@ -81,7 +81,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
   }
 
   async function updateSummary(name: string, object: JsonObject, send: SendRequest): Promise<ObjectResult> {
-    const { result, errorSummary } = summarizeConditions(conditionsOf(object))
+    const { result, errorSummary } = summarizeConditions(getConditions(object))
     const status = getObjectAt(object, "status")
     if (status["result"] === result && asString(status["errorSummary"]) === errorSummary) return ok(object)
     return send({
@@ -96,26 +96,30 @@ export function createConfigurationStateWriter(context: WriterContext) {
     })
   }
 
-  function keep(component: ConfigurationReport["component"], nodeName: string, reports: DesiredState["reports"]): void {
+  function setDesired(
+    component: ConfigurationReport["component"],
+    nodeName: string,
+    reports: DesiredState["reports"],
+  ): void {
     const name = component === "controller" ? component : `speaker-${nodeName}`
     const node = component === "speaker" ? { "metallb.io/node-name": nodeName } : {}
     const labels = { "metallb.io/component-type": component, ...node }
     desiredByName.set(name, { labels, reports: new Map([...(desiredByName.get(name)?.reports ?? []), ...reports]) })
     reconciler.enqueue(name)
-    if (followed.has(name)) return
-    followed.add(name)
-    informer(selectByName(collection, name), pickReconciledFields).listen({ changed: () => reconciler.add(name) })
+    if (watchedNames.has(name)) return
+    watchedNames.add(name)
+    startInformer(selectByName(collection, name), pickReconciledFields).listen({ changed: () => reconciler.add(name) })
   }
 
   return {
     reconciler,
     report({ component, nodeName = "", condition, source }: ConfigurationReport): void {
       const reports = { condition, reported: formatTimestamp(time.wallMs()) }
-      keep(component, nodeName, new Map([[source ?? component, reports]]))
+      setDesired(component, nodeName, new Map([[source ?? component, reports]]))
     },
     /** Maintains the controller's object without adding a condition. */
     keepWithoutReport(): void {
-      keep("controller", "", new Map())
+      setDesired("controller", "", new Map())
     },
     forget(): void {
       desiredByName.clear()
@@ -124,7 +128,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
   }
 }
 
-const conditionsOf = (object: JsonObject) => asObjectArray(getObjectAt(object, "status")["conditions"])
+const getConditions = (object: JsonObject) => asObjectArray(getObjectAt(object, "status")["conditions"])
 
 /** Computes the overall result. Only configuration errors make it Invalid, internal errors do not. */
 export function summarizeConditions(conditions: readonly JsonObject[]): {

@@ -32,7 +32,7 @@ export function createRequestCounters(): {
     read: () =>
       [...counters.values()].map((counter) => {
         const seconds = counter.seconds.read()
-        return { ...counter, seconds, count: seconds.counts.reduce((all, one) => all + one, 0) }
+        return { ...counter, seconds, count: seconds.counts.reduce((sum, count) => sum + count, 0) }
       }),
   }
 }

@@ -35,7 +35,7 @@ export async function setEndpointReadiness(
     for (const slice of getListItems(listed.value)) {
       const { name, labels } = getObjectAt(slice, "metadata")
       const service = `${namespace}/${asString(getObjectAt(labels)["kubernetes.io/service-name"])}`
-      const body = update.followsReadiness(service) ? patchFor(getObjectAt(slice), podUids, update.isReady) : []
+      const body = update.followsReadiness(service) ? buildPatch(getObjectAt(slice), podUids, update.isReady) : []
       const contentType = "application/json-patch+json"
       if (body.length > 0)
         patches.push({ verb: "patch", path: `${path}/${asString(name)}`, resource, contentType, body, signal })
@@ -51,7 +51,7 @@ export async function setEndpointReadiness(
 }
 
 /** Builds a JSON Patch (RFC 6902). Unlike an update, it does not conflict with another writer of the same values. */
-function patchFor(slice: JsonObject, podUids: ReadonlySet<string>, isReady: boolean): readonly JsonObject[] {
+function buildPatch(slice: JsonObject, podUids: ReadonlySet<string>, isReady: boolean): readonly JsonObject[] {
   return asArray(slice["endpoints"]).flatMap((endpoint, index) => {
     const uid = asString(getObjectAt(endpoint, "targetRef")["uid"])
     const { serving, terminating } = getObjectAt(endpoint, "conditions")

@@ -28,7 +28,7 @@ export function takeToken(bucket: TokenBucket, nowMs: number, burst: number, ref
 }
 
 /** The Events with the same component, node, type and reason. */
-interface Kind extends TokenBucket {
+interface EventGroup extends TokenBucket {
   /** Events since the last summary. */
   count: number
   first: ServiceEvent | undefined
@@ -38,56 +38,56 @@ interface Kind extends TokenBucket {
 /** The size of the token bucket: how many Events of a burst are recorded individually. */
 const burst = 100
 const refillMs = 100
-const gatherMs = 1000
-const maxKinds = 64
+const summaryDelayMs = 1000
+const maxGroups = 64
 
 /** Creates an aggregator that groups Events by component, node, type and reason. */
 export function createEventAggregator(time: ClientClock, record: (event: NodeEvent) => void): EventAggregator {
-  const kinds = new Map<string, Kind>()
+  const groups = new Map<string, EventGroup>()
 
-  function kindOf({ component, gatherOn, type, reason }: ServiceEvent): Kind {
-    const identity = [component, gatherOn, type, reason].join("\0")
-    const known = kinds.get(identity)
+  function getGroup({ component, summaryNode, type, reason }: ServiceEvent): EventGroup {
+    const identity = [component, summaryNode, type, reason].join("\0")
+    const known = groups.get(identity)
     if (known !== undefined) return known
-    const fresh: Kind = {
+    const fresh: EventGroup = {
       tokens: burst,
       refilledMs: time.monotonicMs(),
       count: 0,
       first: undefined,
       cancel: undefined,
     }
-    const [oldest] = kinds.keys()
-    if (kinds.size >= maxKinds && oldest !== undefined) {
-      kinds.get(oldest)?.cancel?.()
-      kinds.delete(oldest)
+    const [oldest] = groups.keys()
+    if (groups.size >= maxGroups && oldest !== undefined) {
+      groups.get(oldest)?.cancel?.()
+      groups.delete(oldest)
     }
-    kinds.set(identity, fresh)
+    groups.set(identity, fresh)
     return fresh
   }
 
-  function summarise(kind: Kind): void {
-    const { count, first } = kind
-    kind.count = 0
-    kind.first = undefined
-    kind.cancel = undefined
-    if (first?.gatherOn === undefined) return
-    const { type, reason, component, key, message, gatherOn: node } = first
+  function summarize(group: EventGroup): void {
+    const { count, first } = group
+    group.count = 0
+    group.first = undefined
+    group.cancel = undefined
+    if (first?.summaryNode === undefined) return
+    const { type, reason, component, key, message, summaryNode: node } = first
     const others = count === 1 ? "1 more Service" : `${count} more Services`
     record({ node, type, reason, component, message: `${others} had a similar Event, for example ${key}: ${message}` })
   }
 
   return {
     shouldRecordSeparately(event) {
-      if (event.gatherOn === undefined) return true
-      const kind = kindOf(event)
-      if (takeToken(kind, time.monotonicMs(), burst, refillMs)) return true
-      kind.count++
-      kind.first ??= event
-      kind.cancel ??= time.after(gatherMs, () => summarise(kind))
+      if (event.summaryNode === undefined) return true
+      const group = getGroup(event)
+      if (takeToken(group, time.monotonicMs(), burst, refillMs)) return true
+      group.count++
+      group.first ??= event
+      group.cancel ??= time.after(summaryDelayMs, () => summarize(group))
       return false
     },
     stop() {
-      for (const { cancel } of kinds.values()) cancel?.()
+      for (const { cancel } of groups.values()) cancel?.()
     },
   }
 }

@@ -47,12 +47,12 @@ interface EventSeries {
   name: string
   readonly first: string
   count: number
-  created: boolean
+  isCreated: boolean
 }
 
 interface QueuedEvent {
   readonly event: ObjectEvent
-  readonly known: EventSeries
+  readonly series: EventSeries
   readonly count: number
   readonly last: string
 }
@@ -75,7 +75,7 @@ const attempts = 6
 
 /** Creates a recorder with an empty queue. */
 export function createEventRecorder(cluster: Cluster, time: ClientClock): EventRecorder {
-  const known = new Map<string, EventSeries>()
+  const seriesByIdentity = new Map<string, EventSeries>()
   const buckets = new Map<string, TokenBucket>()
   // Events of one object always use the same lane, which keeps their order.
   const lanes: Lane[] = Array.from({ length: laneCount }, () => ({ queue: [], sending: undefined }))
@@ -105,33 +105,33 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
     const { kind, namespace = "", name, uid } = event.object
     const object = [kind, namespace, name, uid].join("\0")
     const identity = [event.component, object, event.type, event.reason, event.message].join("\0")
-    const one = known.get(identity) ?? newEvent(event, last)
-    one.count++
-    setMostRecent(known, identity, one, rememberedEvents)
+    const series = seriesByIdentity.get(identity) ?? startSeries(event, last)
+    series.count++
+    setMostRecent(seriesByIdentity, identity, series, rememberedEvents)
     // A suppressed Event still raises the count that the next one carries.
-    if (!take(`${event.component}\0${object}`)) counts.suppressed++
+    if (!takeObjectToken(`${event.component}\0${object}`)) counts.suppressed++
     else if (waiting >= queueLimit) counts.lost++
     else {
-      const lane = laneOf(`${namespace}/${name}`)
-      lane.queue.push({ event, known: one, count: one.count, last })
+      const lane = selectLane(`${namespace}/${name}`)
+      lane.queue.push({ event, series, count: series.count, last })
       waiting++
       lane.sending ??= send(lane)
     }
   }
 
-  function newEvent({ object }: ObjectEvent, first: string): EventSeries {
+  function startSeries({ object }: ObjectEvent, first: string): EventSeries {
     const name = `${object.name}.${randomBytes(8).toString("hex")}`
-    return { namespace: object.namespace ?? nodeEventNamespace, name, first, count: 0, created: false }
+    return { namespace: object.namespace ?? nodeEventNamespace, name, first, count: 0, isCreated: false }
   }
 
-  function take(object: string): boolean {
+  function takeObjectToken(object: string): boolean {
     const nowMs = time.monotonicMs()
     const bucket = buckets.get(object) ?? { tokens: burst, refilledMs: nowMs }
     setMostRecent(buckets, object, bucket, rememberedEvents)
     return takeToken(bucket, nowMs, burst, refillMs)
   }
 
-  function laneOf(key: string): Lane {
+  function selectLane(key: string): Lane {
     let hash = 0
     for (let i = 0; i < key.length; i++) hash = (hash * 31 + key.charCodeAt(i)) | 0
     return lanes[Math.abs(hash % laneCount)] as Lane
@@ -148,22 +148,22 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
 
   async function write(work: QueuedEvent): Promise<boolean> {
     for (let attempt = 0; attempt < attempts && !stopped.signal.aborted; attempt++) {
-      const response = work.known.created ? await raiseCount(work) : await create(work)
+      const response = work.series.isCreated ? await raiseCount(work) : await create(work)
       if (response.ok) {
-        work.known.created = true
+        work.series.isCreated = true
         return true
       }
       const { error } = response
       if (error.kind === "refused") {
-        if (error.status === 404 && work.known.created) {
+        if (error.status === 404 && work.series.isCreated) {
           // The Event object has expired, so a new one is created.
-          work.known.created = false
-          work.known.name = newEvent(work.event, work.last).name
+          work.series.isCreated = false
+          work.series.name = startSeries(work.event, work.last).name
           continue
         }
-        if (error.reason === "AlreadyExists" && !work.known.created) {
+        if (error.reason === "AlreadyExists" && !work.series.isCreated) {
           // An earlier attempt created the Event, but its response was lost.
-          work.known.created = true
+          work.series.isCreated = true
           continue
         }
         // A retry cannot fix a client error, such as a terminating namespace.
@@ -178,16 +178,16 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
   const create = (work: QueuedEvent) =>
     cluster.request({
       verb: "create",
-      path: `/api/v1/namespaces/${work.known.namespace}/events`,
+      path: `/api/v1/namespaces/${work.series.namespace}/events`,
       resource: "events",
-      body: eventObject(work),
+      body: buildEventObject(work),
       signal: stopped.signal,
     })
 
-  const raiseCount = ({ known, count, last }: QueuedEvent) =>
+  const raiseCount = ({ series, count, last }: QueuedEvent) =>
     cluster.request({
       verb: "patch",
-      path: `/api/v1/namespaces/${known.namespace}/events/${known.name}`,
+      path: `/api/v1/namespaces/${series.namespace}/events/${series.name}`,
       resource: "events",
       contentType: "application/strategic-merge-patch+json",
       body: { count, lastTimestamp: last },
@@ -206,12 +206,12 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
   }
 }
 
-function eventObject({ event, known, count, last }: QueuedEvent): JsonObject {
+function buildEventObject({ event, series, count, last }: QueuedEvent): JsonObject {
   const { kind, namespace, name, uid } = event.object
   return {
     apiVersion: "v1",
     kind: "Event",
-    metadata: { name: known.name, namespace: known.namespace },
+    metadata: { name: series.name, namespace: series.namespace },
     involvedObject: omitUndefined<JsonObject>({ apiVersion: "v1", kind, namespace, name, uid }),
     type: event.type,
     reason: event.reason,
@@ -219,7 +219,7 @@ function eventObject({ event, known, count, last }: QueuedEvent): JsonObject {
     source: { component: event.component },
     reportingComponent: event.component,
     reportingInstance: "",
-    firstTimestamp: known.first,
+    firstTimestamp: series.first,
     lastTimestamp: last,
     count,
   }

@@ -9,12 +9,12 @@ import type { WriterContext } from "./writer.ts"
 export function watchBgpExtras(context: WriterContext, read: ((text: string) => void) | undefined): void {
   const { namespace, log } = context
   const collection = selectByName(configMapCollection(namespace), "bgpextras")
-  const informer = context.informer(collection, (object) => asString(getObjectAt(object, "data")["extras"]))
+  const informer = context.startInformer(collection, (object) => asString(getObjectAt(object, "data")["extras"]))
   informer.listen({
     listed: () => read?.([...informer.values.values()].join("")),
     changed(key, text) {
       if (read !== undefined) {
-        if (informer.listed) read(text ?? "")
+        if (informer.isListed) read(text ?? "")
         // MetalLB logs this too, because raw configuration can break every session.
         if (text) log.info(`ConfigMap ${key} is added to the configuration of FRR; this is not supported`)
         return

@@ -26,7 +26,7 @@ export function toTransportFailure(server: string, thrown: unknown): ApiFailure 
 }
 
 function formatTransportError(server: string, thrown: unknown): string {
-  const { code, message } = rootCause(thrown)
+  const { code, message } = findRootCause(thrown)
   switch (code) {
     case "ECONNREFUSED":
       return `nothing listens at ${server} (connection refused)`
@@ -48,12 +48,12 @@ function formatTransportError(server: string, thrown: unknown): string {
   }
 }
 
-function rootCause(thrown: unknown): { code: string; message: string } {
+function findRootCause(thrown: unknown): { code: string; message: string } {
   let found = { code: "", message: thrown instanceof Error ? thrown.message : "unknown error" }
-  let at = thrown
-  for (let depth = 0; depth < 8 && at instanceof Error; depth++) {
-    if ("code" in at && typeof at.code === "string") found = { code: at.code, message: at.message }
-    at = at instanceof AggregateError ? at.errors[0] : at.cause
+  let cause = thrown
+  for (let depth = 0; depth < 8 && cause instanceof Error; depth++) {
+    if ("code" in cause && typeof cause.code === "string") found = { code: cause.code, message: cause.message }
+    cause = cause instanceof AggregateError ? cause.errors[0] : cause.cause
   }
   return found
 }

@@ -11,11 +11,11 @@ export function findConflictingFrrConfigurations(
   ownName: string,
   others: readonly JsonObject[],
 ): readonly string[] {
-  const known = subjectsOf(own)
+  const known = collectSettings(own)
   return others
     .map((object) => ({
       name: getName(object),
-      subjects: subjectsOf(object["spec"]),
+      subjects: collectSettings(object["spec"]),
     }))
     .filter(({ name }) => name !== ownName)
     .filter(({ subjects }) =>
@@ -26,7 +26,7 @@ export function findConflictingFrrConfigurations(
 }
 
 /** Returns the serialized settings of each router, neighbor and BFD profile. */
-function subjectsOf(spec: unknown): ReadonlyMap<string, string> {
+function collectSettings(spec: unknown): ReadonlyMap<string, string> {
   const bgp = getObjectAt(spec, "bgp")
   const subjects = new Map<string, string>()
   for (const router of asObjectArray(bgp["routers"])) {
@@ -35,16 +35,16 @@ function subjectsOf(spec: unknown): ReadonlyMap<string, string> {
     for (const neighbour of asObjectArray(router["neighbors"])) {
       const { address, interface: device, toAdvertise: _, toReceive: __, ...settings } = neighbour
       const name = `neighbour ${vrf} ${asString(address) || asString(device)}`
-      subjects.set(name, textFor(settings))
+      subjects.set(name, serializeSettings(settings))
     }
   }
   for (const profile of asObjectArray(bgp["bfdProfiles"]))
-    subjects.set(`profile ${asString(profile["name"])}`, textFor(profile))
+    subjects.set(`profile ${asString(profile["name"])}`, serializeSettings(profile))
   return subjects
 }
 
 /** Serializes an object independently of its key order. */
-const textFor = (object: JsonObject): string =>
+const serializeSettings = (object: JsonObject): string =>
   JSON.stringify(
     Object.entries(object)
       .filter(([, value]) => value !== false)

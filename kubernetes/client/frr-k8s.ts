@@ -26,9 +26,9 @@ const crdRetryMs = 90_000
  */
 export function createFrrK8sHost(
   nodeName: string,
-  context: Omit<WriterContext, "ownPod">,
+  context: Omit<WriterContext, "getOwnPod">,
 ): FrrHost & { readonly reconciler: Reconciler } {
-  const { cluster, namespace, informer, log, time } = context
+  const { cluster, namespace, startInformer, log, time } = context
   const name = `metallb-${nodeName}`
   const { path, resource, apiVersion, kind } = frrK8sCollections.configurations(namespace)
   const reconciler = startReconciler({ description: "FRRConfiguration", workers: 1, reconcile, log, time })
@@ -42,19 +42,19 @@ export function createFrrK8sHost(
   let watching: { readonly sessions: Informer<SessionState>; readonly nodes: Informer<NodeState> } | undefined
   /** The API server's reason for rejecting the object. */
   let refusal: string | undefined
-  /** Conflicting FRRConfigurations, listed after frr-k8s has reported the error `of`. */
-  let conflicts: { readonly of: string; readonly names: readonly string[] } | undefined
+  /** Conflicting FRRConfigurations, listed after frr-k8s has reported the error `problem`. */
+  let conflicts: { readonly problem: string; readonly names: readonly string[] } | undefined
   let lastPublished: FrrStatus | undefined
 
   async function reconcile(_key: string, signal: AbortSignal): Promise<ReconcileResult> {
     if (desired === undefined) return { kind: "done", hasWritten: false }
     const { spec } = desired
     const fetched = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
-    if (!fetched.ok && !isNotFound(fetched.error)) return refused(fetched.error)
+    if (!fetched.ok && !isNotFound(fetched.error)) return reportFailure(fetched.error)
     const present = fetched.ok ? getObjectAt(fetched.value) : undefined
-    if (spec === undefined) return present === undefined ? settled(false) : remove(present, signal)
-    if (present !== undefined) follow()
-    if (present !== undefined && isSameSpec(present["spec"], spec)) return settled(false)
+    if (spec === undefined) return present === undefined ? reportSuccess(false) : remove(present, signal)
+    if (present !== undefined) startWatches()
+    if (present !== undefined && isSameSpec(present["spec"], spec)) return reportSuccess(false)
     writtenAtMs = time.monotonicMs()
     const created = { apiVersion, kind, metadata: { name, namespace }, spec }
     const written = await cluster.request(
@@ -63,10 +63,10 @@ export function createFrrK8sHost(
         : { verb: "update", path: `${path}/${name}`, resource, body: { ...present, spec }, signal },
     )
     if (written.ok) {
-      follow()
-      return settled(true)
+      startWatches()
+      return reportSuccess(true)
     }
-    if (present !== undefined || !isNotFound(written.error)) return refused(written.error)
+    if (present !== undefined || !isNotFound(written.error)) return reportFailure(written.error)
     const missing = `the cluster has no ${kind} (${apiVersion}) in namespace ${namespace}: install frr-k8s, or use the native BGP backend (METALLB_BGP_TYPE=native)`
     if (refusal !== missing) {
       refusal = missing
@@ -75,13 +75,13 @@ export function createFrrK8sHost(
     return { kind: "done", hasWritten: false, requeueAfterMs: crdRetryMs }
   }
 
-  function settled(hasWritten: boolean): ReconcileResult {
+  function reportSuccess(hasWritten: boolean): ReconcileResult {
     refusal = undefined
     publish()
     return { kind: "done", hasWritten }
   }
 
-  function refused(error: ApiFailure): ReconcileResult {
+  function reportFailure(error: ApiFailure): ReconcileResult {
     if (error.kind === "refused" && error.status !== 409) {
       refusal = `the API server rejected ${kind} ${namespace}/${name}: ${error.message}`
       publish()
@@ -93,16 +93,16 @@ export function createFrrK8sHost(
     const preconditions = { uid: getUid(present), resourceVersion: getResourceVersion(present) }
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions }
     const deleted = await cluster.request({ verb: "delete", path: `${path}/${name}`, resource, body, signal })
-    return deleted.ok || isNotFound(deleted.error) ? settled(true) : refused(deleted.error)
+    return deleted.ok || isNotFound(deleted.error) ? reportSuccess(true) : reportFailure(deleted.error)
   }
 
-  function follow(): void {
+  function startWatches(): void {
     if (watching !== undefined) return
-    const own = informer(selectByName(frrK8sCollections.configurations(namespace), name), getResourceVersion)
+    const own = startInformer(selectByName(frrK8sCollections.configurations(namespace), name), getResourceVersion)
     own.listen({ changed: () => reconciler.add(name) })
     const labelSelector = `frrk8s.metallb.io/node=${nodeName}`
-    const sessions = informer({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, sessionIn)
-    const nodes = informer(selectByName(frrK8sCollections.nodeStates, nodeName), nodeStateIn)
+    const sessions = startInformer({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, parseSessionState)
+    const nodes = startInformer(selectByName(frrK8sCollections.nodeStates, nodeName), parseNodeState)
     watching = { sessions, nodes }
     sessions.listen({ changed: publish, listed: publish })
     nodes.listen({ changed: publish, listed: publish })
@@ -112,7 +112,8 @@ export function createFrrK8sHost(
     const node = watching?.nodes.values.get(nodeName)
     const problem = refusal ?? node?.problem
     // Find the conflicting objects first, so that only one Event is recorded.
-    if (refusal === undefined && problem !== undefined && conflicts?.of !== problem) return void findConflicts(problem)
+    if (refusal === undefined && problem !== undefined && conflicts?.problem !== problem)
+      return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
     const named = others.length === 0 ? "" : `; it conflicts with FRRConfiguration ${others.join(", ")}`
     const status: FrrStatus = omitUndefined({
@@ -126,19 +127,19 @@ export function createFrrK8sHost(
   }
 
   /** Lists the conflicting objects, because frr-k8s does not name them. */
-  async function findConflicts(of: string): Promise<void> {
-    conflicts = { of, names: [] }
+  async function findConflicts(problem: string): Promise<void> {
+    conflicts = { problem, names: [] }
     const listed = await cluster.request({ verb: "list", path, resource })
     const spec = desired?.spec
     const others = listed.ok ? getListItems(listed.value) : []
-    if (spec !== undefined) conflicts = { of, names: findConflictingFrrConfigurations(spec, name, others) }
+    if (spec !== undefined) conflicts = { problem, names: findConflictingFrrConfigurations(spec, name, others) }
     publish()
   }
 
   function scheduleWrite(): void {
     const nowMs = time.monotonicMs()
-    const justWritten = nowMs - writtenAtMs < quietMs.afterWrite
-    const { sinceMs = nowMs, debounceMs = justWritten ? quietMs.afterWrite : quietMs.first } = burst ?? {}
+    const wasJustWritten = nowMs - writtenAtMs < quietMs.afterWrite
+    const { sinceMs = nowMs, debounceMs = wasJustWritten ? quietMs.afterWrite : quietMs.first } = burst ?? {}
     burst?.cancel()
     const waitMs = Math.max(0, Math.min(debounceMs, sinceMs + maxDebounceMs - nowMs))
     const cancel = time.after(waitMs, () => {
@@ -172,13 +173,13 @@ interface NodeState {
 
 const maxProblemLength = 1000
 
-function nodeStateIn(object: JsonObject): NodeState {
+function parseNodeState(object: JsonObject): NodeState {
   const { runningConfig, lastConversionResult, lastReloadResult } = getObjectAt(object, "status")
-  const failed = (result: unknown): string | undefined => {
+  const readError = (result: unknown): string | undefined => {
     const text = asString(result).trim()
     return text === "" || text === "success" ? undefined : text.slice(0, maxProblemLength)
   }
-  const [conversion, reload] = [failed(lastConversionResult), failed(lastReloadResult)]
+  const [conversion, reload] = [readError(lastConversionResult), readError(lastReloadResult)]
   const problem =
     conversion !== undefined
       ? `frr-k8s cannot use the FRRConfigurations of this node, and FRR keeps the last valid ones: ${conversion}`
@@ -198,14 +199,14 @@ interface SessionState {
 }
 
 /** Parses a BGPSessionState of frr-k8s. Its label has an IPv6 address in full, with `-` in place of `:`. */
-function sessionIn(object: JsonObject): SessionState | undefined {
+function parseSessionState(object: JsonObject): SessionState | undefined {
   const { peer, vrf, bgpStatus, bfdStatus } = getObjectAt(object, "status")
   const name = asString(peer)
   // frr-k8s writes the status shortly after it creates the object.
   if (name === "") return undefined
-  const at = /^([0-9a-f]{4}-){7}[0-9a-f]{4}$/.test(name) ? (parseIp(name.replaceAll("-", ":")) ?? name) : name
+  const neighbor = /^([0-9a-f]{4}-){7}[0-9a-f]{4}$/.test(name) ? (parseIp(name.replaceAll("-", ":")) ?? name) : name
   return {
-    id: formatNeighbourId(at, asString(vrf) || undefined),
+    id: formatNeighbourId(neighbor, asString(vrf) || undefined),
     session: parseFrrSessionState(asString(bgpStatus), asString(bfdStatus)),
   }
 }
@@ -217,8 +218,8 @@ export const isSameSpec = (present: unknown, wanted: FrrConfigurationSpec): bool
 function withoutDefaults(value: unknown): unknown {
   if (Array.isArray(value)) return value.length === 0 ? undefined : value.map(withoutDefaults)
   if (!isObject(value)) return value === false || value === "" ? undefined : value
-  const entries = Object.entries(value).flatMap(([name, one]) => {
-    const kept = name === "mode" && one === "filtered" ? undefined : withoutDefaults(one)
+  const entries = Object.entries(value).flatMap(([name, field]) => {
+    const kept = name === "mode" && field === "filtered" ? undefined : withoutDefaults(field)
     return kept === undefined ? [] : [[name, kept] as const]
   })
   return entries.length === 0 ? undefined : Object.fromEntries(entries)

@@ -32,7 +32,7 @@ const idleMs = 30_000
 export function createConnectionPool(time: ClientClock): ConnectionPool {
   let transport: Transport | undefined
 
-  function transportFor(url: string, tls: ClientTls): Transport {
+  function getTransport(url: string, tls: ClientTls): Transport {
     if (transport !== undefined && isDeepStrictEqual(transport.tls, tls)) return transport
     // Pending requests complete on the old connections.
     transport?.shared?.retire()
@@ -50,7 +50,7 @@ export function createConnectionPool(time: ClientClock): ConnectionPool {
       const length = body === undefined ? {} : { "Content-Length": Buffer.byteLength(body) }
       const headers = { ...request.headers, ...login, ...length }
       if (proxy !== undefined) return sendHttp1(request, headers, proxy)
-      const { shared, agent } = transportFor(request.url, tls)
+      const { shared, agent } = getTransport(request.url, tls)
       return (await shared?.send(request, headers)) ?? sendHttp1(request, headers, agent)
     },
     check: () => transport?.shared?.check(),

@@ -9,10 +9,10 @@ import type { ClientClock } from "./time.ts"
 export interface Informer<T> {
   readonly values: ReadonlyMap<string, T>
   /** True once the first list of the collection is complete. */
-  readonly listed: boolean
+  readonly isListed: boolean
   readonly connection: InformerConnection
   /** True if the last request found that the CRD is not installed. */
-  readonly missing: boolean
+  readonly isCrdMissing: boolean
   /** Forces a relist, and resolves when it has been delivered. */
   relist(): Promise<void>
   /** Adds a listener. It cannot be removed, and lives as long as the informer. */
@@ -41,10 +41,10 @@ export interface InformerOptions<T> {
 /** Starts to list and watch a collection. Logs changes of the connection state. */
 export function startInformer<T>({ cluster, collection, keep, log, time }: InformerOptions<T>): Informer<T> {
   const listeners: InformerListener<T>[] = []
-  let listed = false
-  let missing = false
-  let warned = false
-  let unwatchable = false
+  let isListed = false
+  let isCrdMissing = false
+  let hasWarnedOfCrd = false
+  let hasWarnedOfWatch = false
   let connection: InformerConnection = { kind: "connecting" }
   const { resource, kind, apiVersion, installedBy } = collection
 
@@ -54,54 +54,54 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
     keep,
     time,
     on: {
-      changed: (key, value) => each((listener) => listener.changed?.(key, value)),
+      changed: (key, value) => notifyAll((listener) => listener.changed?.(key, value)),
       listed() {
-        missing = false
-        if (listed) return
-        listed = true
-        each((listener) => listener.listed?.())
+        isCrdMissing = false
+        if (isListed) return
+        isListed = true
+        notifyAll((listener) => listener.listed?.())
       },
       missing() {
-        missing = true
-        if (warned) return
-        warned = true
+        isCrdMissing = true
+        if (hasWarnedOfCrd) return
+        hasWarnedOfCrd = true
         const install = installedBy === undefined ? "apply deploy/crds" : `install ${installedBy}`
         log.warn(`the cluster has no CRD for ${kind} (${apiVersion}); ${install}`, { resource })
       },
       unwatchable(reason) {
-        if (unwatchable) return
-        unwatchable = true
+        if (hasWarnedOfWatch) return
+        hasWarnedOfWatch = true
         log.warn(`watching ${resource} is forbidden; listing them once a minute instead`, { reason })
       },
       connected() {
         if (connection.kind === "connected") return
         if (connection.kind === "lost") log.info(`watching ${resource} again`)
         connection = { kind: "connected" }
-        each((listener) => listener.connection?.())
+        notifyAll((listener) => listener.connection?.())
       },
       disconnected(reason) {
         if (connection.kind === "lost" && connection.reason === reason) return
         connection = { kind: "lost", reason }
         log.warn(`cannot watch ${resource}; using cached state`, { reason })
-        each((listener) => listener.connection?.())
+        notifyAll((listener) => listener.connection?.())
       },
     },
   })
 
-  function each(notify: (listener: InformerListener<T>) => void): void {
+  function notifyAll(notify: (listener: InformerListener<T>) => void): void {
     for (const listener of listeners) notify(listener)
   }
 
   return {
     values: reflector.values,
-    get listed() {
-      return listed
+    get isListed() {
+      return isListed
     },
     get connection() {
       return connection
     },
-    get missing() {
-      return missing
+    get isCrdMissing() {
+      return isCrdMissing
     },
     listen(listener) {
       listeners.push(listener)

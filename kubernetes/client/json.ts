@@ -1,18 +1,19 @@
 /** This file has accessors for JSON of unknown shape. None of them throws. */
 
+/** A JSON object whose fields have not been validated. */
 export type JsonObject = Readonly<Record<string, unknown>>
 
 /** Returns true for an object that is not null or an array. */
 export const isObject = (value: unknown): value is JsonObject =>
   typeof value === "object" && value !== null && !Array.isArray(value)
 
-const nothing: JsonObject = {}
+const emptyObject: JsonObject = {}
 
 /** Returns the object at a path, or an empty object if there is none. */
 export function getObjectAt(value: unknown, ...path: string[]): JsonObject {
-  let at = value
-  for (const name of path) at = isObject(at) ? at[name] : undefined
-  return isObject(at) ? at : nothing
+  let current = value
+  for (const name of path) current = isObject(current) ? current[name] : undefined
+  return isObject(current) ? current : emptyObject
 }
 
 /** Returns the value if it is an array, and `[]` otherwise. */

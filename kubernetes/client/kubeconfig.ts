@@ -13,15 +13,15 @@ import { forwardPort } from "./port-forward.ts"
 import type { ClientClock } from "./time.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
-/** Loads a login from kubeconfig files, merged as kubectl does. `wanted` overrides the current context. */
+/** Loads a login from kubeconfig files, merged as kubectl does. `contextName` overrides the current context. */
 export function loadKubeconfigLogin(
   files: readonly string[],
-  wanted: string | undefined,
+  contextName: string | undefined,
 ): Result<ClusterLogin, string> {
   const found = readConfigs(files)
   if (!found.ok) return found
   const config = found.value
-  const chosen = chooseContext(config, wanted, describeKubeconfig(files))
+  const chosen = chooseContext(config, contextName, describeKubeconfig(files))
   if (!chosen.ok) return chosen
   config.clusters = config.clusters.map((cluster) => {
     const proxyUrl = cluster.proxyUrl || findProxyInEnvironment(cluster.server)
@@ -32,20 +32,20 @@ export function loadKubeconfigLogin(
     server: (config.getCurrentCluster()?.server ?? "").replace(/\/+$/, ""),
     context,
     namespace: config.getContextObject(context)?.namespace,
-    credentials: () => credentialsOf(config),
-    failure: (thrown) => describeAuthenticationFailure(config, thrown),
-    forward: (time, at) => forwardPort(config, time, at),
+    loadCredentials: () => loadCredentials(config),
+    describeFailure: (thrown) => describeAuthenticationFailure(config, thrown),
+    forward: (time, podPort) => forwardPort(config, time, podPort),
   })
 }
 
 /** Forwards a port with the Pod's ServiceAccount. */
-export function forwardFromPod(root: string, time: ClientClock, at: PodPort): ReturnType<ClusterLogin["forward"]> {
+export function forwardFromPod(root: string, time: ClientClock, podPort: PodPort): ReturnType<ClusterLogin["forward"]> {
   const config = new KubeConfig()
   config.loadFromCluster(root)
-  return forwardPort(config, time, at)
+  return forwardPort(config, time, podPort)
 }
 
-async function credentialsOf(config: KubeConfig): Promise<Credentials> {
+async function loadCredentials(config: KubeConfig): Promise<Credentials> {
   const options: RequestOptions = {}
   await config.applyToHTTPSOptions(options)
   const { ca, cert, key, rejectUnauthorized, servername, auth, agent } = options
@@ -55,23 +55,23 @@ async function credentialsOf(config: KubeConfig): Promise<Credentials> {
   const set = Object.entries({ ca, cert, key, rejectUnauthorized, servername }).filter(
     ([, value]) => value !== undefined && value !== null,
   )
-  const proxied = config.getCurrentCluster()?.proxyUrl !== undefined && typeof agent === "object"
-  return omitUndefined({ headers, tls: Object.fromEntries(set), proxy: proxied ? agent : undefined })
+  const isProxied = config.getCurrentCluster()?.proxyUrl !== undefined && typeof agent === "object"
+  return omitUndefined({ headers, tls: Object.fromEntries(set), proxy: isProxied ? agent : undefined })
 }
 
 /** Merges the files. As with kubectl, the first definition wins. */
 function readConfigs(files: readonly string[]): Result<KubeConfig, string> {
   const merged = new KubeConfig()
-  const missing = <T extends { readonly name: string }>(have: readonly T[], more: readonly T[]) =>
+  const selectNew = <T extends { readonly name: string }>(have: readonly T[], more: readonly T[]) =>
     more.filter(({ name }) => have.every((entry) => entry.name !== name))
   for (const file of files) {
     const read = readConfig(file)
     if (!read.ok) return read
     const { clusters, users, contexts, currentContext } = read.value
     merged.loadFromOptions({
-      clusters: [...merged.clusters, ...missing(merged.clusters, clusters)],
-      users: [...merged.users, ...missing(merged.users, users)],
-      contexts: [...merged.contexts, ...missing(merged.contexts, contexts)],
+      clusters: [...merged.clusters, ...selectNew(merged.clusters, clusters)],
+      users: [...merged.users, ...selectNew(merged.users, users)],
+      contexts: [...merged.contexts, ...selectNew(merged.contexts, contexts)],
       currentContext: merged.currentContext || currentContext,
     })
   }
@@ -108,9 +108,9 @@ function readConfig(file: string): Result<KubeConfig, string> {
   }
 }
 
-function chooseContext(config: KubeConfig, wanted: string | undefined, from: string): Result<undefined, string> {
+function chooseContext(config: KubeConfig, contextName: string | undefined, from: string): Result<undefined, string> {
   const names = config.contexts.map(({ name }) => name).join(", ") || "none"
-  const name = wanted ?? config.currentContext
+  const name = contextName ?? config.currentContext
   if (!name) return err(`${from} has no current context; choose one of: ${names}`)
   const context = config.getContextObject(name)
   if (context === null) return err(`${from} has no context "${name}"; it has: ${names}`)

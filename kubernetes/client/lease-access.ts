@@ -2,13 +2,13 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, Cluster } from "./cluster.ts"
 
 /** Whether this controller may get, create and update the Lease. `reason` is the API server's message. */
-export type LeasePermission = { readonly yes: true } | { readonly yes: false; readonly reason: string }
+export type LeasePermission = { readonly isAllowed: true } | { readonly isAllowed: false; readonly reason: string }
 
 /**
  * Checks the rights to get, create and update the Lease by dry runs. An error means that the result is unknown, and the
  * caller should retry.
  */
-export async function mayHoldLease(
+export async function checkLeasePermission(
   cluster: Pick<Cluster, "request">,
   { namespace, name }: { readonly namespace: string; readonly name: string },
   signal: AbortSignal,
@@ -29,7 +29,7 @@ export async function mayHoldLease(
     if (error.kind === "unreachable" || [401, 429].includes(error.status) || error.status >= 500)
       return err(error.message)
     // Other statuses, such as 404, 409 and 422, imply that the request was authorized.
-    if (error.status === 403) return ok({ yes: false, reason: error.message })
+    if (error.status === 403) return ok({ isAllowed: false, reason: error.message })
   }
-  return ok({ yes: true })
+  return ok({ isAllowed: true })
 }

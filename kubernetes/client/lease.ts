@@ -101,12 +101,12 @@ class Election {
    * Returns true while this candidate leads. It checks the clock, so it is false right after a long pause. Call it before each
    * write.
    */
-  leading(): boolean {
+  isLeader(): boolean {
     return this.#isLeader && this.#time.monotonicMs() < this.#deadlineMs
   }
 
   /** Returns the last observed holder, or an empty string. */
-  holder(): string {
+  getHolder(): string {
     return this.#observed?.record.holder ?? ""
   }
 
@@ -226,7 +226,7 @@ class Election {
   async #tryAcquireOrRenew(isRenewal: boolean, signal?: AbortSignal): Promise<Attempt> {
     const { identity } = this.#options
     // A renewal needs no read first: the resourceVersion detects another writer.
-    if (isRenewal && this.holder() === identity) {
+    if (isRenewal && this.getHolder() === identity) {
       const renewed = await this.#claim(this.#observed, signal)
       if (renewed.kind === "held") return renewed
     }

@@ -28,29 +28,29 @@ export async function loadCluster(options: LoadOptions = {}): Promise<Result<Clu
   const { login, from } = found.value
   try {
     // Loads the credentials once, so that a broken plugin or missing file fails here and not in every watch.
-    const credentials = await waitWithTimeout(time, credentialTimeoutMs, login.credentials())
+    const credentials = await waitWithTimeout(time, credentialTimeoutMs, login.loadCredentials())
     if (credentials === undefined) return err(`${from}: no credentials after ${credentialTimeoutMs / 1000} s`)
   } catch (thrown) {
-    return err(`${from}: ${login.failure(thrown)}`)
+    return err(`${from}: ${login.describeFailure(thrown)}`)
   }
   return ok(connectCluster(login, time))
 }
 
-interface Found {
+interface FoundLogin {
   readonly login: ClusterLogin
   /** The source of the login, for error messages. */
   readonly from: string
 }
 
-async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promise<Result<Found, string>> {
-  if (kubeconfig !== undefined) return byKubeconfig([kubeconfig], context)
+async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promise<Result<FoundLogin, string>> {
+  if (kubeconfig !== undefined) return loadFromKubeconfig([kubeconfig], context)
   const defaultFiles = findDefaultKubeconfig(root)
   if (defaultFiles === "pod") {
     const from = "the Pod's service account"
     if (context !== undefined) return err(`${from} has no context "${context}"; only a kubeconfig has contexts`)
     return ok({ login: loadServiceAccountLogin(process.env, root), from })
   }
-  if (defaultFiles !== undefined) return byKubeconfig(defaultFiles, context)
+  if (defaultFiles !== undefined) return loadFromKubeconfig(defaultFiles, context)
   return err(
     `no cluster found: no kubeconfig was given, KUBECONFIG is not set, this process is not in a Pod, and ${getHomeKubeconfigPath()} does not exist`,
   )
@@ -60,7 +60,10 @@ async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promi
  * Loads a login from kubeconfig files. It avoids the kubeconfig library if possible, because that takes 70 MB and most
  * of the start-up time.
  */
-async function byKubeconfig(files: readonly string[], context: string | undefined): Promise<Result<Found, string>> {
+async function loadFromKubeconfig(
+  files: readonly string[],
+  context: string | undefined,
+): Promise<Result<FoundLogin, string>> {
   const [file, ...others] = files
   const plain = file === undefined || others.length > 0 ? undefined : loadPlainLogin(file, context)
   if (plain !== undefined && findProxyInEnvironment(plain.server) === undefined)

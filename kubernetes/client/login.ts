@@ -11,10 +11,10 @@ export interface ClusterLogin {
   /** The namespace of the kubeconfig context, or of this Pod. */
   readonly namespace: string | undefined
   /** Called for each request, because tokens and certificates rotate. Rejects if they cannot be loaded. */
-  credentials(): Promise<Credentials>
-  /** Formats an error of `credentials` without secrets. */
-  failure(thrown: unknown): string
-  forward(time: ClientClock, at: PodPort): Promise<Result<Duplex, ApiFailure>>
+  loadCredentials(): Promise<Credentials>
+  /** Formats an error of `loadCredentials` without secrets. */
+  describeFailure(thrown: unknown): string
+  forward(time: ClientClock, podPort: PodPort): Promise<Result<Duplex, ApiFailure>>
 }
 
 export interface PodPort {

@@ -31,7 +31,7 @@ export async function ensureMemberlistSecret(
   // Read the Secret with a list request, because that is the verb that a role restricted to this Secret grants.
   const query = { fieldSelector: `metadata.name=${name}` }
   const listed = await requestWithRetries({ verb: "list", path, resource, query })
-  if (!listed.ok) return failure("read", listed.error)
+  if (!listed.ok) return fail("read", listed.error)
   if (getListItems(listed.value).length > 0) return ok("present")
   if (deployment === "")
     return err(
@@ -62,9 +62,9 @@ export async function ensureMemberlistSecret(
   if (created.ok) return ok("created")
   // Another replica was faster, or the response to an earlier attempt was lost.
   if (created.error.kind === "refused" && created.error.reason === "AlreadyExists") return ok("present")
-  return failure("create", created.error)
+  return fail("create", created.error)
 
-  function failure(verb: string, error: ApiFailure): Result<never, string> {
+  function fail(verb: string, error: ApiFailure): Result<never, string> {
     return err(`cannot ${verb} the memberlist Secret ${namespace}/${name}: ${error.message}`)
   }
 

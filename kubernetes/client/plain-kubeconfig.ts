@@ -19,19 +19,19 @@ const plainUser = ["client-certificate", "client-certificate-data", "client-key"
  * Loads a kubeconfig with a static token or certificates, without the slow client library. Returns undefined for any
  * other or an invalid kubeconfig, which the library then handles.
  */
-export function loadPlainLogin(file: string, wanted: string | undefined): ClusterLogin | undefined {
+export function loadPlainLogin(file: string, contextName: string | undefined): ClusterLogin | undefined {
   const config = readObject(file)
-  const name = wanted ?? asString(config?.["current-context"])
-  const context = entryOf(config, "contexts", "context", name)
-  const cluster = entryOf(config, "clusters", "cluster", asString(context?.["cluster"]))
-  const user = entryOf(config, "users", "user", asString(context?.["user"]))
+  const name = contextName ?? asString(config?.["current-context"])
+  const context = findEntry(config, "contexts", "context", name)
+  const cluster = findEntry(config, "clusters", "cluster", asString(context?.["cluster"]))
+  const user = findEntry(config, "users", "user", asString(context?.["user"]))
   if (context === undefined || cluster === undefined || user === undefined) return undefined
   if (!hasOnly(cluster, plainCluster) || !hasOnly(user, plainUser)) return undefined
   const server = asString(cluster["server"]).replace(/\/+$/, "")
   if (!URL.canParse(server)) return undefined
 
   const directory = path.dirname(file)
-  const content = (from: JsonObject, field: string): Buffer | undefined => {
+  const readContent = (from: JsonObject, field: string): Buffer | undefined => {
     const named = asString(from[field])
     if (named !== "") return readFileSync(path.resolve(directory, named))
     const data = asString(from[`${field}-data`])
@@ -42,9 +42,9 @@ export function loadPlainLogin(file: string, wanted: string | undefined): Cluste
     return {
       headers: token === "" ? {} : { Authorization: `Bearer ${token}` },
       tls: omitUndefined({
-        ca: content(cluster, "certificate-authority"),
-        cert: content(user, "client-certificate"),
-        key: content(user, "client-key"),
+        ca: readContent(cluster, "certificate-authority"),
+        cert: readContent(user, "client-certificate"),
+        key: readContent(user, "client-key"),
         rejectUnauthorized: cluster["insecure-skip-tls-verify"] === true ? false : undefined,
         servername: asString(cluster["tls-server-name"]) || undefined,
       }),
@@ -59,14 +59,14 @@ export function loadPlainLogin(file: string, wanted: string | undefined): Cluste
     server,
     context: name,
     namespace: asString(context["namespace"]) || undefined,
-    credentials: async () => read(),
-    failure(thrown) {
+    loadCredentials: async () => read(),
+    describeFailure(thrown) {
       const { code, path: at } = thrown as { readonly code?: string; readonly path?: string }
       return `${at ?? file} named by the kubeconfig cannot be read (${code ?? "unknown error"})`
     },
     async forward(time, at) {
       const { loadKubeconfigLogin } = await import("./kubeconfig.ts")
-      const login = loadKubeconfigLogin([file], wanted)
+      const login = loadKubeconfigLogin([file], contextName)
       // The file was valid when this login was created.
       if (!login.ok) throw new Error(login.error)
       return login.value.forward(time, at)
@@ -83,7 +83,7 @@ function readObject(file: string): JsonObject | undefined {
   }
 }
 
-function entryOf(config: JsonObject | undefined, list: string, field: string, name: string): JsonObject | undefined {
+function findEntry(config: JsonObject | undefined, list: string, field: string, name: string): JsonObject | undefined {
   const entry = asObjectArray(config?.[list]).find((candidate) => candidate["name"] === name)
   return entry && getObjectAt(entry, field)
 }

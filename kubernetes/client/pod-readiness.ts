@@ -38,7 +38,7 @@ export function createPodReadinessWriter(
   time: ClientClock,
 ) {
   const reconciler = startReconciler({ description: "readiness of Pods", workers: 2, reconcile, log, time })
-  const desiredByNode = new Map<string, "not-ready" | "as-they-are">()
+  const desiredByNode = new Map<string, "not-ready" | "restored">()
 
   async function reconcile(node: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByNode.get(node)
@@ -53,10 +53,10 @@ export function createPodReadinessWriter(
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
     )
-    const change = desired === "not-ready" ? notReady : restoredReady
+    const change = desired === "not-ready" ? markNotReady : restoreReady
     const early = await writeAll(urgent, change, signal)
     if (early.kind !== "done") return early
-    const isReady = desired === "as-they-are"
+    const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
     // Pause even if nothing was written, because another controller may just have written these Pods.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
@@ -75,7 +75,7 @@ export function createPodReadinessWriter(
 
   function writeEndpoints(all: readonly JsonObject[], isReady: boolean, signal: AbortSignal): Promise<ReconcileResult> {
     const pods = isReady
-      ? all.filter((pod) => (restoredReady(pod) ?? conditionOf(pod, "Ready"))?.["status"] === "True")
+      ? all.filter((pod) => (restoreReady(pod) ?? findCondition(pod, "Ready"))?.["status"] === "True")
       : all
     const followsReadiness = (key: string) => services().get(key)?.publishNotReadyAddresses === false
     return setEndpointReadiness(cluster, { pods, isReady, followsReadiness }, signal)
@@ -111,8 +111,8 @@ export function createPodReadinessWriter(
 
   return {
     reconciler,
-    /** Sets the desired state. `not-ready` marks the node's Pods as not ready, and `as-they-are` reverts that. */
-    desire(node: string, desired: "not-ready" | "as-they-are"): void {
+    /** Sets the desired state. `not-ready` marks the node's Pods as not ready, and `restored` reverts that. */
+    desire(node: string, desired: "not-ready" | "restored"): void {
       if (desiredByNode.get(node) === desired) return
       desiredByNode.set(node, desired)
       reconciler.enqueue(node)
@@ -137,11 +137,11 @@ function isBehindLoadBalancer(pod: JsonObject, services: readonly ServiceFacts[]
   )
 }
 
-const conditionOf = (pod: JsonObject, type: string): JsonObject | undefined =>
+const findCondition = (pod: JsonObject, type: string): JsonObject | undefined =>
   asObjectArray(getObjectAt(pod, "status")["conditions"]).find((condition) => condition["type"] === type)
 
-function notReady(pod: JsonObject): JsonObject | undefined {
-  if (conditionOf(pod, "Ready")?.["status"] !== "True") return undefined
+function markNotReady(pod: JsonObject): JsonObject | undefined {
+  if (findCondition(pod, "Ready")?.["status"] !== "True") return undefined
   return {
     status: "False",
     reason: deadNodeReason,
@@ -150,8 +150,8 @@ function notReady(pod: JsonObject): JsonObject | undefined {
 }
 
 /** Reverts only our own condition, and only if the containers are ready. */
-function restoredReady(pod: JsonObject): JsonObject | undefined {
-  if (conditionOf(pod, "Ready")?.["reason"] !== deadNodeReason) return undefined
-  if (conditionOf(pod, "ContainersReady")?.["status"] !== "True") return undefined
+function restoreReady(pod: JsonObject): JsonObject | undefined {
+  if (findCondition(pod, "Ready")?.["reason"] !== deadNodeReason) return undefined
+  if (findCondition(pod, "ContainersReady")?.["status"] !== "True") return undefined
   return { status: "True", reason: null, message: null }
 }

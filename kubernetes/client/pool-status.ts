@@ -21,7 +21,13 @@ export function createPoolStatusWriter(cluster: Cluster, namespace: string, log:
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByPool.get(name)
     if (desired === undefined) return { kind: "done", hasWritten: false }
-    const fetched = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, exact: true, signal })
+    const fetched = await cluster.request({
+      verb: "get",
+      path: `${path}/${name}`,
+      resource,
+      hasExactIntegers: true,
+      signal,
+    })
     // If a deleted pool is recreated, the watch requeues it.
     if (!fetched.ok)
       return isNotFound(fetched.error) ? { kind: "done", hasWritten: false } : toReconcileResult(fetched.error)
@@ -61,10 +67,16 @@ export function createPoolStatusWriter(cluster: Cluster, namespace: string, log:
   }
 }
 
-function hasStatus(pool: JsonObject, desired: PoolStatus, same: (present: bigint, wanted: bigint) => boolean): boolean {
+function hasStatus(
+  pool: JsonObject,
+  desired: PoolStatus,
+  isEqual: (present: bigint, wanted: bigint) => boolean,
+): boolean {
   const status = getObjectAt(pool, "status")
   return counters.every((name) => {
     const present = status[name]
-    return (typeof present === "bigint" || Number.isInteger(present)) && same(BigInt(present as number), desired[name])
+    return (
+      (typeof present === "bigint" || Number.isInteger(present)) && isEqual(BigInt(present as number), desired[name])
+    )
   })
 }

@@ -15,9 +15,9 @@ const openWithinMs = 10_000
 export async function forwardPort(
   config: KubeConfig,
   time: ClientClock,
-  at: PodPort,
+  podPort: PodPort,
 ): Promise<Result<Duplex, ApiFailure>> {
-  const { namespace, pod, port } = at
+  const { namespace, pod, port } = podPort
   const fail = (reason: string) => err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: ${reason}`))
   const input = new PassThrough()
   const output = new PassThrough()
@@ -33,11 +33,11 @@ export async function forwardPort(
     (socket) => ok(typeof socket === "function" ? socket() : socket),
     // The library's error event; its message names the status and no credential.
     (thrown: unknown) =>
-      messageOf(thrown).endsWith(" 403")
+      getMessage(thrown).endsWith(" 403")
         ? err(
             toUnreachableFailure(`you may not forward ports to Pods of ${namespace} (right: create pods/portforward)`),
           )
-        : fail(messageOf(thrown)),
+        : fail(getMessage(thrown)),
   )
   const opened = await waitWithTimeout(time, openWithinMs, opening)
   if (opened === undefined) {
@@ -57,4 +57,4 @@ export async function forwardPort(
   return ok(stream)
 }
 
-const messageOf = (thrown: unknown): string => asString(getObjectAt(thrown)["message"]) || "refused"
+const getMessage = (thrown: unknown): string => asString(getObjectAt(thrown)["message"]) || "refused"

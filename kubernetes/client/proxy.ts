@@ -6,13 +6,13 @@ import { BlockList, isIP } from "node:net"
  */
 export function findProxyInEnvironment(server: string, env: NodeJS.ProcessEnv = process.env): string | undefined {
   const url = URL.parse(server)
-  const variable = (name: string) => env[name] || env[name.toLowerCase()] || ""
+  const readVariable = (name: string) => env[name] || env[name.toLowerCase()] || ""
   const isTls = url?.protocol === "https:"
-  const proxy = variable(isTls ? "HTTPS_PROXY" : "HTTP_PROXY")
+  const proxy = readVariable(isTls ? "HTTPS_PROXY" : "HTTP_PROXY")
   if (url === null || proxy === "") return undefined
   const host = withoutBrackets(url.hostname)
   const port = url.port || (isTls ? "443" : "80")
-  const exclusions = ["localhost", "127.0.0.0/8", "::1", ...variable("NO_PROXY").toLowerCase().split(",")]
+  const exclusions = ["localhost", "127.0.0.0/8", "::1", ...readVariable("NO_PROXY").toLowerCase().split(",")]
   if (exclusions.some((entry) => matches(entry.trim(), host, port))) return undefined
   return proxy.includes("://") ? proxy : `http://${proxy}`
 }

@@ -78,34 +78,34 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   const active = new Set<string>()
   const dirty = new Set<string>()
   /** Keys whose desired state has changed since their last write. */
-  const wanted = new Set<string>()
+  const changedKeys = new Set<string>()
   const backOffs = new Map<string, BackOffState>()
   const running = new Set<Promise<void>>()
   const failing = new Set<string>()
   const reasons = new Set<string>()
   const counts = { rounds: 0, writes: 0, retries: 0 }
   const meter = createWorkQueueMeter(() => time.monotonicMs())
-  let stopped = false
+  let isStopped = false
   let current = new AbortController()
 
   function enqueue(key: string): void {
-    if (stopped) return
-    wanted.add(key)
+    if (isStopped) return
+    changedKeys.add(key)
     add(key)
   }
 
   function add(key: string): void {
-    if (stopped) return
+    if (isStopped) return
     if (active.has(key)) return void dirty.add(key)
     const { failedUntilMs = 0, undoneUntilMs = 0 } = backOffs.get(key) ?? {}
-    const waitMs = Math.max(failedUntilMs, wanted.has(key) ? 0 : undoneUntilMs) - time.monotonicMs()
+    const waitMs = Math.max(failedUntilMs, changedKeys.has(key) ? 0 : undoneUntilMs) - time.monotonicMs()
     if (waitMs > 0) return requeueAfter(key, waitMs)
     delayed.get(key)?.cancel()
     delayed.delete(key)
     ready.add(key)
     meter.add(key)
     // Deferred, so that a burst of changes causes one reconcile.
-    queueMicrotask(pump)
+    queueMicrotask(startWorkers)
   }
 
   function requeueAfter(key: string, delayMs: number): void {
@@ -118,31 +118,31 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
       delayed.delete(key)
       ready.add(key)
       meter.add(key)
-      pump()
+      startWorkers()
     })
     delayed.set(key, { atMs, cancel })
   }
 
-  function pump(): void {
+  function startWorkers(): void {
     for (const key of ready) {
       if (active.size >= workers) return
       ready.delete(key)
       active.add(key)
       meter.begin(key)
-      const round = work(key, current).finally(() => running.delete(round))
+      const round = processKey(key, current).finally(() => running.delete(round))
       running.add(round)
     }
   }
 
-  async function work(key: string, during: AbortController): Promise<void> {
-    const restoring = !wanted.delete(key)
+  async function processKey(key: string, during: AbortController): Promise<void> {
+    const isRepair = !changedKeys.delete(key)
     const result = await attempt(key, during.signal)
     active.delete(key)
-    meter.end(key, resultOf(result))
+    meter.end(key, toWorkResult(result))
     const isDirty = dirty.delete(key)
-    if (!during.signal.aborted) settle(key, result, restoring)
+    if (!during.signal.aborted) handleResult(key, result, isRepair)
     if (isDirty) add(key)
-    pump()
+    startWorkers()
   }
 
   async function attempt(key: string, signal: AbortSignal): Promise<ReconcileResult> {
@@ -155,7 +155,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
     }
   }
 
-  function settle(key: string, result: ReconcileResult, restoring: boolean): void {
+  function handleResult(key: string, result: ReconcileResult, isRepair: boolean): void {
     const backOff = backOffs.get(key) ?? {
       failures: 0,
       restored: 0,
@@ -166,10 +166,10 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
     const nowMs = time.monotonicMs()
     if (result.kind === "done") {
       backOff.failures = 0
-      recovered(key)
+      logRecovery(key)
       if (result.hasWritten) {
         counts.writes++
-        if (restoring) {
+        if (isRepair) {
           backOff.restored = nowMs - backOff.lastRestoredMs > quietMs ? 1 : backOff.restored + 1
           backOff.lastRestoredMs = nowMs
           const beyond = backOff.restored - freeRestores
@@ -179,26 +179,26 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
       if (result.requeueAfterMs !== undefined) requeueAfter(key, result.requeueAfterMs)
     } else {
       counts.retries++
-      if (!restoring) wanted.add(key)
+      if (!isRepair) changedKeys.add(key)
       const capMs = result.kind === "failed" && result.isPermanent ? maxPermanentBackoffMs : undefined
       const waitMs = computeBackoffMs(backOff.failures++, time.random(), capMs)
       const minDelayMs = result.kind === "failed" ? (result.retryAfterMs ?? 0) : 0
       backOff.failedUntilMs = nowMs + Math.max(waitMs, minDelayMs)
-      if (result.kind === "failed") failed(key, result.reason)
+      if (result.kind === "failed") logFailure(key, result.reason)
       requeueAfter(key, backOff.failedUntilMs - nowMs)
     }
     if (backOff.failures > 0 || backOff.restored > 0) setMostRecent(backOffs, key, backOff, maxBackOffKeys)
     else backOffs.delete(key)
   }
 
-  function failed(key: string, reason: string): void {
+  function logFailure(key: string, reason: string): void {
     failing.add(key)
     if (reasons.has(reason) || reasons.size >= loggedReasons) return
     reasons.add(reason)
     log.warn(`cannot write the ${description}; trying again`, { key, reason })
   }
 
-  function recovered(key: string): void {
+  function logRecovery(key: string): void {
     if (!failing.delete(key) || failing.size > 0) return
     reasons.clear()
     log.info(`the ${description} can be written again`)
@@ -208,7 +208,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
     current.abort()
     current = new AbortController()
     for (const { cancel } of delayed.values()) cancel()
-    for (const set of [ready, delayed, dirty, wanted, backOffs, failing, reasons]) set.clear()
+    for (const set of [ready, delayed, dirty, changedKeys, backOffs, failing, reasons]) set.clear()
     meter.drop()
   }
 
@@ -225,14 +225,14 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
       work: meter.read(),
     }),
     async stop() {
-      stopped = true
+      isStopped = true
       forget()
       await Promise.all(running)
     },
   }
 }
 
-function resultOf(result: ReconcileResult): WorkResult {
+function toWorkResult(result: ReconcileResult): WorkResult {
   if (result.kind !== "done") return "error"
   return result.requeueAfterMs === undefined ? "success" : "requeue_after"
 }

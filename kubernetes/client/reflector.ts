@@ -145,18 +145,18 @@ export class Reflector<T> {
     return sleep(this.#time, delayMs, this.#stopped.signal)
   }
 
-  #failure(reason: string, retryAfterMs?: number): Outcome {
+  #fail(reason: string, retryAfterMs?: number): Outcome {
     return omitUndefined({ kind: "failed", reason: `${this.#collection.resource}: ${reason}`, retryAfterMs })
   }
 
-  #outcomeOf(error: ApiFailure): Outcome {
-    if (error.kind === "unreachable") return this.#failure(error.message)
+  #toOutcome(error: ApiFailure): Outcome {
+    if (error.kind === "unreachable") return this.#fail(error.message)
     if (error.status === 410) return { kind: "expired" }
     if (error.status === 404) return { kind: "missing" }
-    return this.#failure(error.message, error.retryAfterMs)
+    return this.#fail(error.message, error.retryAfterMs)
   }
 
-  #request(verb: "list" | "watch", query: ApiRequest["query"], signal: AbortSignal): ApiRequest {
+  #buildRequest(verb: "list" | "watch", query: ApiRequest["query"], signal: AbortSignal): ApiRequest {
     const { path, resource, labelSelector, fieldSelector } = this.#collection
     return { verb, path, resource, query: { labelSelector, fieldSelector, ...query }, signal }
   }
@@ -178,15 +178,15 @@ export class Reflector<T> {
     do {
       const query = { limit: this.#isPaginated ? pageSize : undefined, continue: next }
       const page = await this.#cluster.request({
-        ...this.#request("list", query, this.#stopped.signal),
+        ...this.#buildRequest("list", query, this.#stopped.signal),
         timeoutMs: 60_000,
       })
-      if (!page.ok) return this.#outcomeOf(page.error)
+      if (!page.ok) return this.#toOutcome(page.error)
       version = getResourceVersion(page.value)
       const { items, metadata } = getObjectAt(page.value)
       // Some servers encode an empty list as null.
       if (version === "" || !(Array.isArray(items) || items === null))
-        return this.#failure("the API server returned a malformed list")
+        return this.#fail("the API server returned a malformed list")
       for (const item of items ?? []) {
         const key = getCacheKey(item)
         if (key !== undefined) entries.set(key, this.#cache.convert(key, item as JsonObject))
@@ -210,8 +210,9 @@ export class Reflector<T> {
     // Jitter keeps the watches of many clients from ending together.
     const timeoutSeconds = 300 + Math.floor(this.#time.random() * 301)
     const query = { watch: true, allowWatchBookmarks: true, resourceVersion: from, timeoutSeconds }
-    const opened = await this.#cluster.open(this.#request("watch", query, signal))
-    if (!opened.ok) return watch.signal.aborted ? { kind: "ended", isHealthy: true } : this.#watchFailure(opened.error)
+    const opened = await this.#cluster.open(this.#buildRequest("watch", query, signal))
+    if (!opened.ok)
+      return watch.signal.aborted ? { kind: "ended", isHealthy: true } : this.#handleWatchFailure(opened.error)
     this.#mayWatch = true
     this.#on.connected()
     const ended = new AbortController()
@@ -223,7 +224,7 @@ export class Reflector<T> {
     }
   }
 
-  #watchFailure(error: ApiFailure): Outcome {
+  #handleWatchFailure(error: ApiFailure): Outcome {
     // etcd may be restored during an outage, and its revision may pass ours before we reconnect. Only a list is safe then.
     // 504 is "Too large resource version".
     if (error.kind === "unreachable" || error.status === 504) this.#resourceVersion = undefined
@@ -234,7 +235,7 @@ export class Reflector<T> {
       this.#mayWatch = false
       this.#resourceVersion = undefined
     }
-    return this.#outcomeOf(error)
+    return this.#toOutcome(error)
   }
 
   /**
@@ -243,7 +244,9 @@ export class Reflector<T> {
    */
   async #detectRollback(from: string, signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; failures++) {
-      const page = await this.#cluster.request(this.#request("list", { limit: 1, labelSelector: undefined }, signal))
+      const page = await this.#cluster.request(
+        this.#buildRequest("list", { limit: 1, labelSelector: undefined }, signal),
+      )
       if (page.ok) {
         const current = getResourceVersion(page.value)
         if (signal.aborted || !(Number.parseInt(current, 10) < Number(from))) return
@@ -274,7 +277,7 @@ export class Reflector<T> {
     } catch (error) {
       // In both cases the watch resumes at once, and no event is lost.
       if (watch.signal.aborted || isFailoverError(error)) return { kind: "ended", isHealthy: true }
-      return this.#failure(`the watch connection to ${this.#cluster.server} broke`)
+      return this.#fail(`the watch connection to ${this.#cluster.server} broke`)
     } finally {
       cancelIdleTimer()
       if (isHealthy()) this.#failures = 0
@@ -283,22 +286,22 @@ export class Reflector<T> {
 
   /** Returns an outcome if the event ends the watch. */
   #applyEvent(event: unknown): Outcome | undefined {
-    const malformed = () => this.#failure("the API server sent a malformed watch event")
-    if (!isObject(event)) return malformed()
+    const failMalformed = () => this.#fail("the API server sent a malformed watch event")
+    if (!isObject(event)) return failMalformed()
     const object = getObjectAt(event, "object")
     if (event["type"] === "ERROR") {
       const status = asNumber(object["code"])
       if (status === 504) this.#resourceVersion = undefined
-      return status === 410 ? { kind: "expired" } : this.#failure(asString(object["message"]) || `status ${status}`)
+      return status === 410 ? { kind: "expired" } : this.#fail(asString(object["message"]) || `status ${status}`)
     }
     const version = getResourceVersion(object)
     const key = getCacheKey(object)
-    if (version === "") return malformed()
+    if (version === "") return failMalformed()
     if (event["type"] !== "BOOKMARK") {
-      if (key === undefined) return malformed()
+      if (key === undefined) return failMalformed()
       if (event["type"] === "ADDED" || event["type"] === "MODIFIED") this.#cache.put(key, object)
       else if (event["type"] === "DELETED") this.#cache.remove(key)
-      else return malformed()
+      else return failMalformed()
     }
     this.#resourceVersion = version
     return undefined

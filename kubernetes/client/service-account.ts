@@ -12,16 +12,16 @@ export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: st
     server: `https://${isIPv6(host) ? `[${host}]` : host}:${port}`,
     context: "the Pod's service account",
     namespace: readOptionalFile(`${root}${directory}/namespace`),
-    credentials: async () => ({
+    loadCredentials: async () => ({
       headers: { Authorization: `Bearer ${read("token").trim()}` },
       tls: { ca: read("ca.crt") },
     }),
-    failure(thrown) {
+    describeFailure(thrown) {
       const { code, path } = thrown as { readonly code?: string; readonly path?: string }
       return `${path ?? "the service account's files"} cannot be read (${code ?? "unknown error"})`
     },
     // Imported on demand, because only commands need this large library.
-    forward: async (time, at) => (await import("./kubeconfig.ts")).forwardFromPod(root, time, at),
+    forward: async (time, podPort) => (await import("./kubeconfig.ts")).forwardFromPod(root, time, podPort),
   }
 }
 

@@ -16,19 +16,19 @@ export function createServiceConditionWriter(writer: StatusWriter, log: ClientLo
   const desired = new Map<string, DesiredServiceConditions["services"]>()
 
   async function reconcile(key: string): Promise<ReconcileResult> {
-    const service = writer.newest(key)
+    const service = writer.getNewest(key)
     if (service === undefined) return { kind: "done", hasWritten: false }
     const present = asObjectArray(getObjectAt(service, "status")["conditions"])
     const changed: Record<string, ServiceCondition> = {}
     for (const [type, services] of desired) {
       const wanted = services.get(key)
       if (wanted === undefined || getUid(service) !== wanted.uid) continue
-      const entry = present.find((each) => each["type"] === type)
+      const entry = present.find((condition) => condition["type"] === type)
       if (Object.entries(wanted.condition).some(([field, value]) => entry?.[field] !== value))
         changed[type] = wanted.condition
     }
     if (Object.keys(changed).length === 0) return { kind: "done", hasWritten: false }
-    return reconciledBy(await writer.writeConditions(key, service, changed))
+    return fromWriteOutcome(await writer.writeConditions(key, service, changed))
   }
 
   return {
@@ -47,7 +47,7 @@ export function createServiceConditionWriter(writer: StatusWriter, log: ClientLo
   }
 }
 
-function reconciledBy(outcome: WriteOutcome): ReconcileResult {
+function fromWriteOutcome(outcome: WriteOutcome): ReconcileResult {
   if (outcome.kind === "conflict") return outcome
   if (outcome.kind !== "failed") return { kind: "done", hasWritten: outcome.kind === "written" }
   const { message, retryAfterMs } = outcome

@@ -12,9 +12,9 @@ const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
 export const createServiceReportWriter = (context: WriterContext) =>
-  createSpeakerReportWriter(serviceReportCollection(context.namespace), specOf, context)
+  createSpeakerReportWriter(serviceReportCollection(context.namespace), buildSpec, context)
 
-function specOf({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
+function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
   const named = findings.map(({ service, uid, reason, message, nodes }) => {
     const [namespace, name] = service.split("/")
     return omitUndefined({ namespace, name, uid, reason, message: message.slice(0, maxMessageLength), nodes })

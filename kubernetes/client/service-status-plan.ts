@@ -29,9 +29,9 @@ export interface StatusPlan {
   readonly delete: readonly StatusObject[]
   /** The object to keep. Undefined if one must be created, or none is desired. */
   readonly keep: StatusObject | undefined
-  readonly create: boolean
+  readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
-  readonly writeStatus: boolean
+  readonly shouldWriteStatus: boolean
 }
 
 export interface DesiredStatusObject {
@@ -49,34 +49,35 @@ export interface DesiredStatusObject {
  * manages only its own.
  */
 export function planStatus(
-  wanted: DesiredStatusObject,
+  desired: DesiredStatusObject,
   objects: readonly StatusObject[],
   owner: OwnerReference | undefined,
 ): StatusPlan {
-  const { kind, nodeName, list } = wanted
+  const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
   // Node and Service are immutable, so an object with wrong values is replaced.
-  const best = own.find(({ status }) => matches(status, wanted)) ?? own.find(({ status }) => mayBecome(status, wanted))
+  const best =
+    own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best
-  const holder = kind === "layer2" && list !== undefined
-  const surplus = objects.filter((object) => object !== keep && (holder || object.node === nodeName))
+  const isLayer2Announcer = kind === "layer2" && list !== undefined
+  const surplus = objects.filter((object) => object !== keep && (isLayer2Announcer || object.node === nodeName))
   return {
     delete: surplus,
     keep,
-    create: list !== undefined && keep === undefined,
+    shouldCreate: list !== undefined && keep === undefined,
     ownerReferences: keep && withOwnerReference(keep.ownerReferences, owner),
-    writeStatus: keep !== undefined && !matches(keep.status, wanted),
+    shouldWriteStatus: keep !== undefined && !matches(keep.status, desired),
   }
 }
 
 export const isEmptyPlan = (plan: StatusPlan): boolean =>
-  plan.delete.length === 0 && !plan.create && plan.ownerReferences === undefined && !plan.writeStatus
+  plan.delete.length === 0 && !plan.shouldCreate && plan.ownerReferences === undefined && !plan.shouldWriteStatus
 
-const mayBecome = ({ node, service }: StatusObject["status"], wanted: DesiredStatusObject) =>
-  (node === "" || node === wanted.nodeName) && (service === "" || service === wanted.service)
+const mayBecome = ({ node, service }: StatusObject["status"], desired: DesiredStatusObject) =>
+  (node === "" || node === desired.nodeName) && (service === "" || service === desired.service)
 
-const matches = ({ node, service, list }: StatusObject["status"], wanted: DesiredStatusObject) =>
-  node === wanted.nodeName && service === wanted.service && isSameList(list, wanted.list ?? [])
+const matches = ({ node, service, list }: StatusObject["status"], desired: DesiredStatusObject) =>
+  node === desired.nodeName && service === desired.service && isSameList(list, desired.list ?? [])
 
 export const isSameList = (a: readonly string[], b: readonly string[]) =>
   a.length === b.length && a.every((item, i) => item === b[i])

@@ -37,31 +37,31 @@ const watchLagMs = 10_000
  * until the watch catches up, which avoids duplicate writes.
  */
 export function createServiceStatusWriter(kind: ServiceStatusKind, context: WriterContext) {
-  const { cluster, namespace, ownPod, informer, log, time } = context
+  const { cluster, namespace, getOwnPod, startInformer, log, time } = context
   const names = kinds[kind]
   const collection = metallbCollection(namespace, names.resource, names.kind)
   const { path, resource, apiVersion } = collection
   const reconciler = startReconciler({ description: `${names.kind} objects`, workers: 4, reconcile, log, time })
   let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
-  let following: Informer<StatusObject> | undefined
-  const ofService = new Map<ServiceKey, Map<string, StatusObject>>()
-  const serviceOf = new Map<string, ServiceKey>()
+  let informer: Informer<StatusObject> | undefined
+  const objectsByService = new Map<ServiceKey, Map<string, StatusObject>>()
+  const serviceByName = new Map<string, ServiceKey>()
   const written = new Map<ServiceKey, Map<string, StatusObject & { readonly readMs: number }>>()
 
   // UIDs of objects that we deleted and that are still cached.
   const deleted = new Set<string>()
 
   async function reconcile(service: ServiceKey, signal: AbortSignal): Promise<ReconcileResult> {
-    if (desired === undefined || following?.listed !== true) return { kind: "done", hasWritten: false }
+    if (desired === undefined || informer?.isListed !== true) return { kind: "done", hasWritten: false }
     const list = desired.services.get(service)
     const { nodeName } = desired
-    const none = list === undefined || (kind === "bgp" && list.length === 0)
-    const wanted: DesiredStatusObject = { kind, nodeName, service, list: none ? undefined : list }
-    const owner = none ? ok(undefined) : await ownPod(signal)
+    const isUnannounced = list === undefined || (kind === "bgp" && list.length === 0)
+    const wanted: DesiredStatusObject = { kind, nodeName, service, list: isUnannounced ? undefined : list }
+    const owner = isUnannounced ? ok(undefined) : await getOwnPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
     const checked = await refreshWritten(service, signal)
     if (!checked.ok) return toReconcileResult(checked.error)
-    const plan = planStatus(wanted, known(service), owner.value)
+    const plan = planStatus(wanted, getKnownObjects(service), owner.value)
     const hasWritten = !isEmptyPlan(plan)
     const performed = hasWritten ? await perform(plan, wanted, owner.value, signal) : ok(undefined)
     if (!performed.ok) return toReconcileResult(performed.error)
@@ -73,7 +73,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue
       const fetched = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
-      if (fetched.ok) remember(service, fetched.value)
+      if (fetched.ok) rememberWritten(service, fetched.value)
       else if (isNotFound(fetched.error)) forgetWritten(service, name)
       else return fetched
     }
@@ -81,9 +81,9 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
   }
 
   /** Returns the cached objects, overlaid with our newer writes. */
-  function known(service: ServiceKey): readonly StatusObject[] {
-    const all = new Map([...(ofService.get(service) ?? []), ...(written.get(service) ?? [])])
-    return [...all.values()].filter(({ uid }) => !deleted.has(uid))
+  function getKnownObjects(service: ServiceKey): readonly StatusObject[] {
+    const objects = new Map([...(objectsByService.get(service) ?? []), ...(written.get(service) ?? [])])
+    return [...objects.values()].filter(({ uid }) => !deleted.has(uid))
   }
 
   async function perform(
@@ -98,7 +98,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
       if (!removed.ok) return removed
     }
     let object = plan.keep
-    if (plan.create) {
+    if (plan.shouldCreate) {
       const metadata: JsonObject = omitUndefined({
         generateName: names.generateName,
         namespace,
@@ -112,27 +112,27 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
         body: { apiVersion, kind: names.kind, metadata, spec: {} },
       })
       if (!created.ok) return created
-      object = remember(wanted.service, created.value)
+      object = rememberWritten(wanted.service, created.value)
     }
     if (object !== undefined && plan.ownerReferences !== undefined) {
       const { resourceVersion } = object
       const body = { metadata: { resourceVersion, ownerReferences: plan.ownerReferences } }
-      const at = `${path}/${object.name}`
-      const owned = await send({ verb: "patch", path: at, resource, contentType: mergePatch, body })
+      const objectPath = `${path}/${object.name}`
+      const owned = await send({ verb: "patch", path: objectPath, resource, contentType: mergePatch, body })
       if (!owned.ok) return owned
-      object = remember(wanted.service, owned.value)
+      object = rememberWritten(wanted.service, owned.value)
     }
-    if (object === undefined || !(plan.create || plan.writeStatus)) return ok(undefined)
+    if (object === undefined || !(plan.shouldCreate || plan.shouldWriteStatus)) return ok(undefined)
     // A create ignores the status, so it needs a second request.
-    const stated = await send({
+    const patched = await send({
       verb: "patch",
       path: `${path}/${object.name}/status`,
       resource: `${resource}/status`,
       contentType: mergePatch,
       body: { metadata: { resourceVersion: object.resourceVersion }, status: buildStatusFields(wanted) },
     })
-    if (!stated.ok) return stated
-    remember(wanted.service, stated.value)
+    if (!patched.ok) return patched
+    rememberWritten(wanted.service, patched.value)
     return ok(undefined)
   }
 
@@ -146,15 +146,15 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     const isDeleted = response.ok || (response.error.kind === "refused" && [404, 409].includes(response.error.status))
     if (!isDeleted) return response
     forgetWritten(service, name)
-    if (ofService.get(service)?.get(name)?.uid === uid) deleted.add(uid)
+    if (objectsByService.get(service)?.get(name)?.uid === uid) deleted.add(uid)
     return ok(undefined)
   }
 
-  function remember(service: ServiceKey, response: unknown): StatusObject | undefined {
+  function rememberWritten(service: ServiceKey, response: unknown): StatusObject | undefined {
     const object = parseStatusObject(kind, getObjectAt(response))
     if (object === undefined) return undefined
-    const cached = ofService.get(service)?.get(object.name)
-    if (cached?.uid === object.uid && isVersionAtLeast(cached.resourceVersion, object.resourceVersion)) return object
+    const current = objectsByService.get(service)?.get(object.name)
+    if (current?.uid === object.uid && isVersionAtLeast(current.resourceVersion, object.resourceVersion)) return object
     const own = written.get(service) ?? new Map<string, StatusObject & { readonly readMs: number }>()
     written.set(service, own.set(object.name, { ...object, readMs: time.monotonicMs() }))
     return object
@@ -169,7 +169,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
   function start(nodeName: string): Informer<StatusObject> {
     // The layer 2 announcer also deletes stale objects of other nodes, so it watches all.
     const labelSelector = kind === "bgp" ? `${statusLabels.node}=${nodeName}` : undefined
-    const started = informer(omitUndefined({ ...collection, labelSelector }), (object) => {
+    const started = startInformer(omitUndefined({ ...collection, labelSelector }), (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
       const found = parseStatusObject(kind, object)
       if (found === undefined)
@@ -178,26 +178,26 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
         })
       return found
     })
-    started.listen({ changed: cached, listed: all })
+    started.listen({ changed: onCacheChange, listed: enqueueAll })
     return started
   }
 
-  function cached(key: string, object: StatusObject | undefined): void {
+  function onCacheChange(key: string, object: StatusObject | undefined): void {
     const name = key.slice(key.indexOf("/") + 1)
-    const before = serviceOf.get(name)
+    const before = serviceByName.get(name)
     if (before !== undefined && before !== object?.service) {
-      const rest = ofService.get(before)
+      const rest = objectsByService.get(before)
       deleted.delete(rest?.get(name)?.uid ?? "")
       rest?.delete(name)
-      if (rest?.size === 0) ofService.delete(before)
-      serviceOf.delete(name)
+      if (rest?.size === 0) objectsByService.delete(before)
+      serviceByName.delete(name)
       forgetWritten(before, name)
       reconciler.add(before)
     }
     if (object === undefined) return
     const { service } = object
-    serviceOf.set(name, service)
-    ofService.set(service, (ofService.get(service) ?? new Map<string, StatusObject>()).set(name, object))
+    serviceByName.set(name, service)
+    objectsByService.set(service, (objectsByService.get(service) ?? new Map<string, StatusObject>()).set(name, object))
     const own = written.get(service)?.get(name)
     // Our write overrides the cache until the watch delivers that version or a newer one.
     if (own && (own.uid !== object.uid || isVersionAtLeast(object.resourceVersion, own.resourceVersion)))
@@ -205,8 +205,9 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     reconciler.add(service)
   }
 
-  function all(): void {
-    for (const service of new Set([...(desired?.services.keys() ?? []), ...ofService.keys()])) reconciler.add(service)
+  function enqueueAll(): void {
+    for (const service of new Set([...(desired?.services.keys() ?? []), ...objectsByService.keys()]))
+      reconciler.add(service)
   }
 
   return {
@@ -217,7 +218,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
       if (isFirst && next.removed !== undefined) return
       const services = desired?.services ?? new Map<ServiceKey, readonly string[]>()
       desired = { nodeName: next.nodeName, services }
-      following ??= start(next.nodeName)
+      informer ??= start(next.nodeName)
       for (const [service, unsorted] of next.services) {
         const [old, list] = [services.get(service), [...new Set(unsorted)].sort()]
         services.set(service, list)
@@ -226,7 +227,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
       for (const service of next.removed ?? services.keys().filter((key) => !next.services.has(key))) {
         if (services.delete(service)) reconciler.enqueue(service)
       }
-      if (isFirst) all()
+      if (isFirst) enqueueAll()
     },
     forget(): void {
       desired = undefined

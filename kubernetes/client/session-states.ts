@@ -28,23 +28,23 @@ const crdRetryMs = 90_000
  * while the CRD is missing.
  */
 export function createSessionStateWriter(context: WriterContext) {
-  const { cluster, namespace, informer, log, time } = context
+  const { cluster, namespace, startInformer, log, time } = context
   const collection = sessionStateCollection(namespace)
   const { path, resource } = collection
   const reconciler = startReconciler({ description: "BGPSessionState objects", workers: 2, reconcile, log, time })
   let desired: DesiredSessionStates | undefined
-  let following: Informer<JsonObject> | undefined
+  let informer: Informer<JsonObject> | undefined
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
-    if (desired === undefined || following?.listed !== true) return { kind: "done", hasWritten: false }
-    if (following.missing) return { kind: "done", hasWritten: false, requeueAfterMs: crdRetryMs }
+    if (desired === undefined || informer?.isListed !== true) return { kind: "done", hasWritten: false }
+    if (informer.isCrdMissing) return { kind: "done", hasWritten: false, requeueAfterMs: crdRetryMs }
     const { nodeName, sessions } = desired
-    const found = [...sessions].find(([peer]) => nameOf(nodeName, peer) === name)
+    const found = [...sessions].find(([peer]) => buildObjectName(nodeName, peer) === name)
     if (found === undefined) return remove(name, signal)
     const [peer, session] = found
     const labels = { [labelNames.node]: nodeName, [labelNames.peer]: peer }
     const writeStatus = (object: JsonObject, send: SendRequest) =>
-      replaceStatus(name, statusFor(nodeName, peer, session), object, send)
+      replaceStatus(name, buildStatus(nodeName, peer, session), object, send)
     return reconcileOwnedObject(context, { collection, name, labels, spec: {}, writeStatus }, signal)
   }
 
@@ -62,7 +62,7 @@ export function createSessionStateWriter(context: WriterContext) {
   }
 
   async function remove(name: string, signal: AbortSignal): Promise<ReconcileResult> {
-    const cached = following?.values.get(`${namespace}/${name}`)
+    const cached = informer?.values.get(`${namespace}/${name}`)
     if (cached === undefined) return { kind: "done", hasWritten: false }
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid: getUid(cached) } }
     const deleted = await cluster.request({ verb: "delete", path: `${path}/${name}`, resource, body, signal })
@@ -71,14 +71,17 @@ export function createSessionStateWriter(context: WriterContext) {
   }
 
   function start(nodeName: string): Informer<JsonObject> {
-    const started = informer({ ...collection, labelSelector: `${labelNames.node}=${nodeName}` }, pickReconciledFields)
-    started.listen({ changed: (key) => reconciler.add(nameIn(key)), listed: all })
+    const started = startInformer(
+      { ...collection, labelSelector: `${labelNames.node}=${nodeName}` },
+      pickReconciledFields,
+    )
+    started.listen({ changed: (key) => reconciler.add(getNameFromKey(key)), listed: enqueueAll })
     return started
   }
 
-  function all(): void {
-    for (const peer of desired?.sessions.keys() ?? []) reconciler.add(nameOf(desired?.nodeName ?? "", peer))
-    for (const key of following?.values.keys() ?? []) reconciler.add(nameIn(key))
+  function enqueueAll(): void {
+    for (const peer of desired?.sessions.keys() ?? []) reconciler.add(buildObjectName(desired?.nodeName ?? "", peer))
+    for (const key of informer?.values.keys() ?? []) reconciler.add(getNameFromKey(key))
   }
 
   return {
@@ -86,11 +89,11 @@ export function createSessionStateWriter(context: WriterContext) {
     desire(next: DesiredSessionStates): void {
       const before = desired?.sessions
       desired = next
-      following ??= start(next.nodeName)
-      if (before === undefined) return all()
+      informer ??= start(next.nodeName)
+      if (before === undefined) return enqueueAll()
       for (const peer of new Set([...before.keys(), ...next.sessions.keys()])) {
         if (isDeepStrictEqual(before.get(peer), next.sessions.get(peer))) continue
-        reconciler.enqueue(nameOf(next.nodeName, peer))
+        reconciler.enqueue(buildObjectName(next.nodeName, peer))
       }
     },
     forget(): void {
@@ -100,10 +103,10 @@ export function createSessionStateWriter(context: WriterContext) {
   }
 }
 
-const nameIn = (key: string): string => key.slice(key.indexOf("/") + 1)
+const getNameFromKey = (key: string): string => key.slice(key.indexOf("/") + 1)
 
 /** Returns `node.peer`. Adds a hash if that is too long or ambiguous. */
-function nameOf(node: string, peer: string): string {
+function buildObjectName(node: string, peer: string): string {
   const plain = `${node}.${peer}`
   if (plain.length <= 253 && !peer.includes(".")) return plain
   const digest = createHash("sha256").update(`${node}/${peer}`).digest("hex").slice(0, 10)
@@ -112,7 +115,7 @@ function nameOf(node: string, peer: string): string {
 
 const maxErrorLength = 1024
 
-function statusFor(node: string, peerName: string, session: SessionState): JsonObject {
+function buildStatus(node: string, peerName: string, session: SessionState): JsonObject {
   const { peer, vrf, bgpStatus, bfdStatus, establishedSinceMs, lastError } = session
   return omitUndefined({
     bgpStatus,

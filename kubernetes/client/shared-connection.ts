@@ -37,7 +37,7 @@ export class SharedConnection {
   /** The latest attempt to replace an unresponsive session. New requests wait for it. */
   #failover: Promise<void> | undefined
   /** The current session, and older sessions that still have requests. */
-  readonly #all = new Set<Session>()
+  readonly #sessions = new Set<Session>()
 
   constructor(server: URL, tls: ClientTls, time: ClientClock) {
     this.#server = server
@@ -48,7 +48,7 @@ export class SharedConnection {
   /** Sends a request. Returns undefined if the server lacks HTTP/2. Rejects with the system's error. */
   async send(request: HttpRequest, headers: OutgoingHttpHeaders): Promise<HttpResponse | undefined> {
     for (let repeats = 0; ; repeats++) {
-      const session = await unlessAborted(request.signal, this.#usable())
+      const session = await rejectOnAbort(request.signal, this.#getUsableSession())
       try {
         return await session?.send(request, headers)
       } catch (error) {
@@ -64,7 +64,7 @@ export class SharedConnection {
    * while the old connection is still silent, so a server that is merely slow keeps its clients.
    */
   check(): void {
-    for (const session of this.#all) {
+    for (const session of this.#sessions) {
       if (this.#checking.has(session)) continue
       this.#checking.add(session)
       void this.#check(session).finally(() => this.#checking.delete(session))
@@ -83,7 +83,7 @@ export class SharedConnection {
     this.#failover = dialTls(this.#server, this.#tls, this.#time, acknowledged).then(
       (socket) => {
         if (isAlive()) return void socket.destroy()
-        session.http.destroy(failedOver())
+        session.http.destroy(createFailoverError())
         this.retire()
         this.#current = Promise.resolve(this.#open(socket))
       },
@@ -95,16 +95,16 @@ export class SharedConnection {
 
   /** Closes the connection after the pending requests have completed. */
   retire(): void {
-    for (const session of this.#all) session.http.close()
+    for (const session of this.#sessions) session.http.close()
   }
 
   /** Closes the connection. Pending requests fail. */
   close(): void {
-    this.#closed.abort(broken())
-    for (const session of this.#all) session.http.destroy()
+    this.#closed.abort(createResetError())
+    for (const session of this.#sessions) session.http.destroy()
   }
 
-  async #usable(): Promise<Session | undefined> {
+  async #getUsableSession(): Promise<Session | undefined> {
     await this.#failover
     const current = (this.#current ??= this.#connect())
     try {
@@ -117,7 +117,7 @@ export class SharedConnection {
       throw error
     }
     this.#forget(current)
-    return this.#usable()
+    return this.#getUsableSession()
   }
 
   /** Drops the current connection, unless another request has already replaced it. */
@@ -132,8 +132,8 @@ export class SharedConnection {
   #open(socket: TLSSocket): Session | undefined {
     if (socket.alpnProtocol !== "h2") return void socket.destroy()
     const session = new Session(this.#server.origin, socket, this.#time)
-    this.#all.add(session)
-    session.http.once("close", () => this.#all.delete(session))
+    this.#sessions.add(session)
+    session.http.once("close", () => this.#sessions.delete(session))
     return session
   }
 }
@@ -153,7 +153,7 @@ class Session {
   constructor(origin: string, socket: TLSSocket, time: ClientClock) {
     // This listener must run before Node's own, which would treat a truncated response as complete.
     socket.once("close", () => {
-      for (const stream of this.#requests) if (!stream.closed) stream.destroy(broken())
+      for (const stream of this.#requests) if (!stream.closed) stream.destroy(createResetError())
     })
     const settings = { enablePush: false, initialWindowSize: streamWindowBytes }
     const session = http2.connect(origin, { createConnection: () => socket, settings })
@@ -212,7 +212,7 @@ class Session {
   /** Sends a keepalive PING, which distinguishes a dead server from an idle one. */
   #ping(): void {
     if (this.http.destroyed) return
-    if (this.#unansweredPings >= lostAfterPings) return this.http.destroy(timedOut())
+    if (this.#unansweredPings >= lostAfterPings) return this.http.destroy(createTimeoutError())
     this.#unansweredPings++
     this.http.ping((error) => {
       if (error === null) this.#unansweredPings = 0
@@ -230,24 +230,26 @@ function wasNotProcessed(error: unknown): boolean {
 /** Returns true if a request failed because its unresponsive connection was replaced by a working one. */
 export const isFailoverError = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "FAILOVER"
 
-const failedOver = (): Error =>
+const createFailoverError = (): Error =>
   Object.assign(new Error("the unresponsive connection was replaced"), { code: "FAILOVER" })
 const notProcessed = "REFUSED_STREAM"
-const refused = (): Error => Object.assign(new Error("the server did not process the request"), { code: notProcessed })
-const timedOut = (): Error => Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })
-const broken = (): Error => Object.assign(new Error("the connection ended"), { code: "ECONNRESET" })
+const createRefusedError = (): Error =>
+  Object.assign(new Error("the server did not process the request"), { code: notProcessed })
+const createTimeoutError = (): Error => Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })
+const createResetError = (): Error => Object.assign(new Error("the connection ended"), { code: "ECONNRESET" })
 
 function waitForHeaders(stream: ClientHttp2Stream): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     stream.once("response", (headers) => resolve({ status: headers[":status"] ?? 0, headers, body: stream }))
     // The listener stays, so that an unread response raises no unhandled error.
-    const failed = (error: Error) => reject(stream.rstCode === constants.NGHTTP2_REFUSED_STREAM ? refused() : error)
-    stream.on("error", failed)
-    stream.once("close", () => failed(broken()))
+    const fail = (error: Error) =>
+      reject(stream.rstCode === constants.NGHTTP2_REFUSED_STREAM ? createRefusedError() : error)
+    stream.on("error", fail)
+    stream.once("close", () => fail(createResetError()))
   })
 }
 
-function unlessAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
+function rejectOnAbort<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = () => reject(signal.reason as Error)
     if (signal.aborted) abort()

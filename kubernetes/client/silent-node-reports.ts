@@ -9,9 +9,9 @@ import type { WriterContext } from "./writer.ts"
 
 /** Writes this node's SilentNodeReport. */
 export const createSilentNodeReportWriter = (context: WriterContext) =>
-  createSpeakerReportWriter(silentNodeCollection(context.namespace), specOf, context, { isUrgent: true })
+  createSpeakerReportWriter(silentNodeCollection(context.namespace), buildSpec, context, { isUrgent: true })
 
-function specOf({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {
+function buildSpec({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {
   const sinceMs = Math.max(0, nowMs - wallMs)
   return {
     node: nodeName,

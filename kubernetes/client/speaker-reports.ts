@@ -9,8 +9,8 @@ import type { WriterContext } from "./writer.ts"
 /** Creates a writer for a report object that is named after this node. With `isUrgent`, a hanging write is repeated. */
 export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
   { path, resource, apiVersion, kind }: Collection,
-  specOf: (report: Report, wallMs: number) => JsonObject,
-  { cluster, namespace, ownPod, log, time }: WriterContext,
+  buildSpec: (report: Report, wallMs: number) => JsonObject,
+  { cluster, namespace, getOwnPod, log, time }: WriterContext,
   { isUrgent = false } = {},
 ) {
   const reconciler = startReconciler({ description: kind, workers: 1, reconcile, log, time })
@@ -19,7 +19,7 @@ export function createSpeakerReportWriter<Report extends { readonly nodeName: st
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const first = report
     if (first === undefined) return { kind: "done", hasWritten: false }
-    const owner = await ownPod(signal)
+    const owner = await getOwnPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
     const send = (signal: AbortSignal) =>
       cluster.request({
@@ -33,7 +33,7 @@ export function createSpeakerReportWriter<Report extends { readonly nodeName: st
           apiVersion,
           kind,
           metadata: omitUndefined<JsonObject>({ name, namespace, ownerReferences: owner.value && [owner.value] }),
-          spec: specOf(report ?? first, time.wallMs()),
+          spec: buildSpec(report ?? first, time.wallMs()),
         },
         signal,
       })

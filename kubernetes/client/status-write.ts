@@ -15,30 +15,30 @@ import { type ClientClock, formatTimestamp } from "./time.ts"
 export function createStatusWriter(
   cluster: Cluster,
   time: ClientClock,
-  known: (key: string) => JsonObject | undefined,
+  getCached: (key: string) => JsonObject | undefined,
 ) {
   // Results of our own writes, until the watch catches up.
   const written = new Map<string, JsonObject>()
 
-  async function write(wanted: ServiceStatusWrite): Promise<WriteOutcome> {
-    const current = await read(wanted)
+  async function write(desired: ServiceStatusWrite): Promise<WriteOutcome> {
+    const current = await read(desired)
     if ("kind" in current) return current
-    if (getUid(current.object) !== wanted.uid) return { kind: "gone" }
-    if (getResourceVersion(current.object) !== wanted.resourceVersion) return { kind: "conflict" }
-    return put(wanted.key, withServiceStatus(current.object, wanted, time.wallMs()))
+    if (getUid(current.object) !== desired.uid) return { kind: "gone" }
+    if (getResourceVersion(current.object) !== desired.resourceVersion) return { kind: "conflict" }
+    return put(desired.key, withServiceStatus(current.object, desired, time.wallMs()))
   }
 
   async function put(key: ServiceKey, body: JsonObject): Promise<WriteOutcome> {
     const response = await cluster.request({
       verb: "update",
-      path: `${pathOf(key)}/status`,
+      path: `${getServicePath(key)}/status`,
       resource: "services/status",
       body,
     })
-    if (!response.ok) return outcomeOf(response.error)
+    if (!response.ok) return toWriteOutcome(response.error)
     if (!isObject(response.value)) return { kind: "failed", message: "the API server's response is not a Service" }
     // Keep the result until the watch delivers this version or a newer one, which it may already have done.
-    const cached = known(key)
+    const cached = getCached(key)
     if (
       cached !== undefined &&
       getUid(cached) === getUid(response.value) &&
@@ -49,25 +49,25 @@ export function createStatusWriter(
   }
 
   /** Returns the result of our last write, or else the cached Service. */
-  const newest = (key: ServiceKey): JsonObject | undefined => written.get(key) ?? known(key)
+  const getNewest = (key: ServiceKey): JsonObject | undefined => written.get(key) ?? getCached(key)
 
   async function read({
     key,
     resourceVersion,
   }: ServiceStatusWrite): Promise<{ readonly object: JsonObject } | WriteOutcome> {
-    const candidates = [written.get(key), known(key)].filter((object) => object !== undefined)
+    const candidates = [written.get(key), getCached(key)].filter((object) => object !== undefined)
     const match = candidates.find((object) => getResourceVersion(object) === resourceVersion) ?? candidates.at(-1)
     if (match !== undefined) return { object: match }
-    const fetched = await cluster.request({ verb: "get", path: pathOf(key), resource: "services" })
-    return fetched.ok ? { object: getObjectAt(fetched.value) } : outcomeOf(fetched.error)
+    const fetched = await cluster.request({ verb: "get", path: getServicePath(key), resource: "services" })
+    return fetched.ok ? { object: getObjectAt(fetched.value) } : toWriteOutcome(fetched.error)
   }
 
   return {
     write,
-    newest,
-    /** Sets conditions on the object from `newest`, and changes nothing else. */
+    getNewest,
+    /** Sets conditions on the object from `getNewest`, and changes nothing else. */
     writeConditions: (key: ServiceKey, service: JsonObject, conditions: Conditions): Promise<WriteOutcome> =>
-      put(key, changedStatus(service, { conditions: withConditions(service, conditions, time.wallMs()) })),
+      put(key, withStatusFields(service, { conditions: withConditions(service, conditions, time.wallMs()) })),
     /** Handles a watch event. `object` is undefined if the Service was deleted. */
     observe(key: string, object: JsonObject | undefined): void {
       const own = written.get(key)
@@ -86,12 +86,12 @@ export function createStatusWriter(
 export type StatusWriter = ReturnType<typeof createStatusWriter>
 type Conditions = NonNullable<ServiceStatusWrite["conditions"]>
 
-function pathOf(key: ServiceKey): string {
+function getServicePath(key: ServiceKey): string {
   const [namespace = "", name = ""] = key.split("/")
   return `/api/v1/namespaces/${namespace}/services/${name}`
 }
 
-const changedStatus = (service: JsonObject, change: JsonObject): JsonObject => ({
+const withStatusFields = (service: JsonObject, change: JsonObject): JsonObject => ({
   ...service,
   apiVersion: "v1",
   kind: "Service",
@@ -99,17 +99,19 @@ const changedStatus = (service: JsonObject, change: JsonObject): JsonObject => (
 })
 
 /** Returns the Service with the desired status. Ingress entries that stay keep their other fields, such as `ipMode`. */
-export function withServiceStatus(service: JsonObject, wanted: ServiceStatusWrite, wallMs: number): JsonObject {
-  const { ingress, annotations, conditions } = wanted
-  const same = (ip: string) => parseIp(ip) ?? ip
+export function withServiceStatus(service: JsonObject, desired: ServiceStatusWrite, wallMs: number): JsonObject {
+  const { ingress, annotations, conditions } = desired
+  const canonicalize = (ip: string) => parseIp(ip) ?? ip
   const entries = asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"])
-  const next = ingress.map((ip) => entries.find((entry) => same(asString(entry["ip"])) === same(ip)) ?? { ip })
+  const next = ingress.map(
+    (ip) => entries.find((entry) => canonicalize(asString(entry["ip"])) === canonicalize(ip)) ?? { ip },
+  )
   const metadata = {
     ...getObjectAt(service, "metadata"),
     // Undefined values are omitted from the JSON, which removes the annotation.
     annotations: { ...getObjectAt(service, "metadata", "annotations"), ...annotations },
   }
-  return changedStatus(
+  return withStatusFields(
     { ...service, metadata },
     omitUndefined({
       loadBalancer: next.length > 0 ? { ingress: next } : {},
@@ -118,19 +120,19 @@ export function withServiceStatus(service: JsonObject, wanted: ServiceStatusWrit
   )
 }
 
-function withConditions(service: JsonObject, wanted: Conditions, wallMs: number): readonly unknown[] {
+function withConditions(service: JsonObject, desired: Conditions, wallMs: number): readonly unknown[] {
   const present = asArray(getObjectAt(service, "status")["conditions"])
-  const others = present.filter((entry) => !(isObject(entry) && Object.hasOwn(wanted, asString(entry["type"]))))
-  const own = Object.entries(wanted).flatMap(([type, condition]) => {
+  const others = present.filter((entry) => !(isObject(entry) && Object.hasOwn(desired, asString(entry["type"]))))
+  const own = Object.entries(desired).flatMap(([type, condition]) => {
     if (condition === undefined) return []
     const before = present.filter(isObject).find((entry) => entry["type"] === type)
-    return [conditionEntry(before, type, condition, wallMs)]
+    return [buildCondition(before, type, condition, wallMs)]
   })
   return [...others, ...own]
 }
 
 /** Builds a `metav1.Condition`. `lastTransitionTime` changes only with `status`. */
-function conditionEntry(
+function buildCondition(
   before: JsonObject | undefined,
   type: string,
   condition: ServiceCondition,
@@ -141,7 +143,7 @@ function conditionEntry(
   return { ...before, type, ...condition, lastTransitionTime }
 }
 
-function outcomeOf(error: ApiFailure): WriteOutcome {
+function toWriteOutcome(error: ApiFailure): WriteOutcome {
   if (error.kind === "unreachable") return { kind: "failed", message: error.message }
   if (error.status === 409) return { kind: "conflict" }
   if (error.status === 404) return { kind: "gone" }

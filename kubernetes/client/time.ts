@@ -25,13 +25,13 @@ export const systemClock: ClientClock = {
 export function sleep(time: ClientClock, delayMs: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {
-    const done = () => {
+    const finish = () => {
       cancel()
-      signal.removeEventListener("abort", done)
+      signal.removeEventListener("abort", finish)
       resolve()
     }
-    const cancel = time.after(delayMs, done)
-    signal.addEventListener("abort", done)
+    const cancel = time.after(delayMs, finish)
+    signal.addEventListener("abort", finish)
   })
 }
 

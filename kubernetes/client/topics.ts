@@ -6,10 +6,10 @@ import type { ClientClock } from "./time.ts"
 
 /** A stream of notifications: the current state on subscription, then every change. */
 export interface WatchTopic {
-  ready(): boolean
-  connections(): readonly InformerConnection[]
+  isReady(): boolean
+  getConnections(): readonly InformerConnection[]
   /** Returns notifications that replay the current state. */
-  now(): Iterable<TopicNotification>
+  replay(): Iterable<TopicNotification>
   listeners: Set<TopicListener>
 }
 
@@ -18,8 +18,8 @@ export type TopicNotification = (on: ClusterHandlers) => void
 
 export interface TopicListener {
   notify(notification: TopicNotification): void
-  ready(): void
-  connection(): void
+  onReady(): void
+  onConnectionChange(): void
 }
 
 /** Creates a topic with one notification per object. */
@@ -28,15 +28,15 @@ export function createObjectTopic<T>(
   toNotification: (key: string, value: T | undefined) => TopicNotification,
 ): WatchTopic {
   const topic: WatchTopic = {
-    ready: () => informer.listed,
-    connections: () => [informer.connection],
-    now: () => informer.values.entries().map(([key, value]) => toNotification(key, value)),
+    isReady: () => informer.isListed,
+    getConnections: () => [informer.connection],
+    replay: () => informer.values.entries().map(([key, value]) => toNotification(key, value)),
     listeners: new Set(),
   }
   informer.listen({
     changed: (key, value) => notifyAll(topic, toNotification(key, value)),
-    listed: () => readyAll(topic),
-    connection: () => connectionAll(topic),
+    listed: () => notifyReady(topic),
+    connection: () => notifyConnectionChange(topic),
   })
   return topic
 }
@@ -46,36 +46,36 @@ export function createObjectTopic<T>(
  * informer.
  */
 export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, services?: Informer<unknown>): WatchTopic {
-  const slicesOf = new Map<ServiceKey, Set<string>>()
-  const serviceOf = new Map<string, ServiceKey>()
+  const slicesByService = new Map<ServiceKey, Set<string>>()
+  const serviceBySlice = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
   /** Services whose endpoints were delivered. Their changes are delivered until the last slice is deleted. */
   const published = new Set<ServiceKey>()
   const topic: WatchTopic = {
-    ready: () => informer.listed,
-    connections: () => [informer.connection],
-    now: () => published.values().map(toNotification),
+    isReady: () => informer.isListed,
+    getConnections: () => [informer.connection],
+    replay: () => published.values().map(toNotification),
     listeners: new Set(),
   }
 
   function toNotification(key: ServiceKey): TopicNotification {
-    const slices = [...(slicesOf.get(key) ?? [])].sort()
+    const slices = [...(slicesByService.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
   }
 
   function indexSlice(slice: string, service: ServiceKey | undefined): void {
-    const before = serviceOf.get(slice)
+    const before = serviceBySlice.get(slice)
     if (before !== undefined && before !== service) {
-      const rest = slicesOf.get(before)
+      const rest = slicesByService.get(before)
       rest?.delete(slice)
-      if (rest?.size === 0) slicesOf.delete(before)
-      serviceOf.delete(slice)
+      if (rest?.size === 0) slicesByService.delete(before)
+      serviceBySlice.delete(slice)
       dirty.add(before)
     }
     if (service === undefined) return
-    serviceOf.set(slice, service)
-    slicesOf.set(service, (slicesOf.get(service) ?? new Set()).add(slice))
+    serviceBySlice.set(slice, service)
+    slicesByService.set(service, (slicesByService.get(service) ?? new Set()).add(slice))
     dirty.add(service)
   }
 
@@ -86,14 +86,14 @@ export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, ser
   }
 
   function publish(key: ServiceKey): void {
-    if (slicesOf.has(key)) published.add(key)
+    if (slicesByService.has(key)) published.add(key)
     else published.delete(key)
     notifyAll(topic, toNotification(key))
   }
 
   services?.listen({
     changed(key) {
-      if (slicesOf.has(key) && !published.has(key)) publish(key)
+      if (slicesByService.has(key) && !published.has(key)) publish(key)
     },
   })
   informer.listen({
@@ -103,9 +103,9 @@ export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, ser
     },
     listed() {
       flush()
-      readyAll(topic)
+      notifyReady(topic)
     },
-    connection: () => connectionAll(topic),
+    connection: () => notifyConnectionChange(topic),
   })
   return topic
 }
@@ -121,11 +121,11 @@ export function createSnapshotTopic(
 ): WatchTopic {
   let latest: TopicNotification | undefined
   let cancel: (() => void) | undefined
-  const complete = () => informers.every((informer) => informer.listed)
+  const areAllListed = () => informers.every((informer) => informer.isListed)
   const topic: WatchTopic = {
-    ready: () => latest !== undefined,
-    connections: () => informers.map((informer) => informer.connection),
-    now: () => (latest === undefined ? [] : [latest]),
+    isReady: () => latest !== undefined,
+    getConnections: () => informers.map((informer) => informer.connection),
+    replay: () => (latest === undefined ? [] : [latest]),
     listeners: new Set(),
   }
 
@@ -139,26 +139,26 @@ export function createSnapshotTopic(
   for (const informer of informers)
     informer.listen({
       changed() {
-        if (complete() && latest !== undefined) cancel ??= time.after(burstMs, flush)
+        if (areAllListed() && latest !== undefined) cancel ??= time.after(burstMs, flush)
       },
       listed() {
-        if (!complete()) return
+        if (!areAllListed()) return
         flush()
-        readyAll(topic)
+        notifyReady(topic)
       },
-      connection: () => connectionAll(topic),
+      connection: () => notifyConnectionChange(topic),
     })
   // Another topic may have started these informers already.
-  if (complete()) latest = toNotification()
+  if (areAllListed()) latest = toNotification()
   return topic
 }
 
 function notifyAll(topic: WatchTopic, notification: TopicNotification): void {
   for (const listener of topic.listeners) listener.notify(notification)
 }
-function readyAll(topic: WatchTopic): void {
-  for (const listener of topic.listeners) listener.ready()
+function notifyReady(topic: WatchTopic): void {
+  for (const listener of topic.listeners) listener.onReady()
 }
-function connectionAll(topic: WatchTopic): void {
-  for (const listener of topic.listeners) listener.connection()
+function notifyConnectionChange(topic: WatchTopic): void {
+  for (const listener of topic.listeners) listener.onConnectionChange()
 }

@@ -3,7 +3,7 @@ import type { ClientLog } from "./log.ts"
 import type { TopicNotification, WatchTopic } from "./topics.ts"
 
 /**
- * Subscribes to topics: delivers the current state, then `synced`, then every change. No handler is called
+ * Subscribes to topics: delivers the current state, then `isSynced`, then every change. No handler is called
  * synchronously, or after `stop`.
  */
 export function subscribeToTopics(
@@ -12,13 +12,13 @@ export function subscribeToTopics(
   server: string,
   log: ClientLog,
 ): { stop(): void } {
-  let synced = false
-  let stopped = false
-  let connected: boolean | undefined
+  let isSynced = false
+  let isStopped = false
+  let wasConnected: boolean | undefined
 
   // A handler that throws must not end the watch for the others.
-  const call: (notification: TopicNotification) => void = (notification) => {
-    if (stopped) return
+  const notify: (notification: TopicNotification) => void = (notification) => {
+    if (isStopped) return
     try {
       notification(on)
     } catch (error) {
@@ -26,36 +26,36 @@ export function subscribeToTopics(
     }
   }
 
-  function ready(): void {
-    if (synced || stopped || !topics.every((topic) => topic.ready())) return
-    synced = true
-    call((on) => on.synced())
+  function onReady(): void {
+    if (isSynced || isStopped || !topics.every((topic) => topic.isReady())) return
+    isSynced = true
+    notify((on) => on.synced())
   }
 
-  function connection(): void {
-    const all = topics.flatMap((topic) => topic.connections())
-    const lost = all.find((one) => one.kind === "lost")
-    if (lost === undefined && all.some((one) => one.kind === "connecting")) return
-    const now = lost === undefined
-    if (connected === now) return
-    connected = now
-    call((on) => on.connection?.(now, lost?.reason ?? `connected to ${server}`))
+  function onConnectionChange(): void {
+    const states = topics.flatMap((topic) => topic.getConnections())
+    const lost = states.find((state) => state.kind === "lost")
+    if (lost === undefined && states.some((state) => state.kind === "connecting")) return
+    const isConnected = lost === undefined
+    if (wasConnected === isConnected) return
+    wasConnected = isConnected
+    notify((on) => on.connection?.(isConnected, lost?.reason ?? `connected to ${server}`))
   }
 
-  const listener = { notify: call, ready, connection }
+  const listener = { notify, onReady, onConnectionChange }
   queueMicrotask(() => {
-    if (stopped) return
+    if (isStopped) return
     for (const topic of topics) {
-      for (const notification of topic.now()) call(notification)
+      for (const notification of topic.replay()) notify(notification)
       topic.listeners.add(listener)
     }
-    connection()
-    ready()
+    onConnectionChange()
+    onReady()
   })
 
   return {
     stop() {
-      stopped = true
+      isStopped = true
       for (const topic of topics) topic.listeners.delete(listener)
     },
   }

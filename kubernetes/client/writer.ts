@@ -16,9 +16,9 @@ export interface WriterContext {
   readonly cluster: Cluster
   /** The namespace of the objects. */
   readonly namespace: string
-  readonly ownPod: PodOwnerLookup
+  readonly getOwnPod: PodOwnerLookup
   /** Starts an informer that stops with the `ClusterApi`. */
-  readonly informer: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>
+  readonly startInformer: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>
   readonly log: ClientLog
   readonly time: ClientClock
 }
@@ -41,7 +41,7 @@ interface OwnedObject {
 
 /** Creates the object if it is missing, repairs its labels and owner, and then writes its status. */
 export async function reconcileOwnedObject(
-  { cluster, namespace, ownPod }: WriterContext,
+  { cluster, namespace, getOwnPod }: WriterContext,
   { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
@@ -52,7 +52,7 @@ export async function reconcileOwnedObject(
     hasWritten ||= request.verb !== "get"
     return ok(getObjectAt(response.value))
   }
-  const owner = await ownPod(signal)
+  const owner = await getOwnPod(signal)
   if (!owner.ok) return toReconcileResult(owner.error)
 
   let object = await send({ verb: "get", path: `${path}/${name}`, resource })

@@ -9,7 +9,7 @@ export const bfdProfileKind: ResourceKind = {
     {
       name: "v1beta1",
       description: "Settings for BFD sessions (RFC 5880). BGPPeers refer to a profile by name.",
-      storage: true,
+      isStorage: true,
       properties: { spec, status: emptyStatusSchema("BFDProfile") },
       columns: [
         { name: "Passive Mode", path: ".spec.passiveMode", type: "boolean" },

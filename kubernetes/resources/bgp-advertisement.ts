@@ -9,13 +9,13 @@ export const bgpAdvertisementKind: ResourceKind = {
     {
       name: "v1beta1",
       description: "Announces the addresses of pools to BGP peers.",
-      storage: true,
+      isStorage: true,
       properties: { spec, status: emptyStatusSchema("BGPAdvertisement") },
       columns: [
         { name: "IPAddressPools", path: ".spec.ipAddressPools", type: "string" },
         { name: "IPAddressPool Selectors", path: ".spec.ipAddressPoolSelectors", type: "string" },
         { name: "Peers", path: ".spec.peers", type: "string" },
-        { name: "Node Selectors", path: ".spec.nodeSelectors", type: "string", wide: true },
+        { name: "Node Selectors", path: ".spec.nodeSelectors", type: "string", isWide: true },
       ],
     },
   ],

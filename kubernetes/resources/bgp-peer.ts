@@ -49,12 +49,12 @@ const columns: readonly PrinterColumn[] = [
 export const bgpPeerKind: ResourceKind = {
   kind: "BGPPeer",
   plural: "bgppeers",
-  conversion: true,
+  hasConversionWebhook: true,
   versions: [
     {
       name: "v1beta1",
       description: "A BGP router that the nodes open sessions to.",
-      storage: false,
+      isStorage: false,
       deprecationWarning: "v1beta1 is deprecated, please use v1beta2",
       properties: { spec: v1beta1, status: emptyStatusSchema("BGPPeer") },
       columns,
@@ -62,7 +62,7 @@ export const bgpPeerKind: ResourceKind = {
     {
       name: "v1beta2",
       description: "A BGP router that the nodes open sessions to.",
-      storage: true,
+      isStorage: true,
       properties: { spec: v1beta2, status: emptyStatusSchema("BGPPeer") },
       columns,
     },

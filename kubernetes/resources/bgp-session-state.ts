@@ -26,7 +26,7 @@ export const bgpSessionStateKind: ResourceKind = {
     {
       name: "v1beta1",
       description: `The state of one BGP session of one node. Written by speakers. Labels: ${apiGroup}/node, ${apiGroup}/peer (the BGPPeer).`,
-      storage: true,
+      isStorage: true,
       properties: { spec: unusedField(), status },
       columns: [
         { name: "Node", path: ".status.node", type: "string" },
@@ -35,7 +35,7 @@ export const bgpSessionStateKind: ResourceKind = {
         { name: "BGP", path: ".status.bgpStatus", type: "string" },
         { name: "BFD", path: ".status.bfdStatus", type: "string" },
         { name: "Since", path: ".status.establishedSince", type: "date" },
-        { name: "Last Error", path: ".status.lastError", type: "string", wide: true },
+        { name: "Last Error", path: ".status.lastError", type: "string", isWide: true },
       ],
     },
   ],

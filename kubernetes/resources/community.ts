@@ -9,7 +9,7 @@ export const communityKind: ResourceKind = {
     {
       name: "v1beta1",
       description: "Names for BGP communities.",
-      storage: true,
+      isStorage: true,
       properties: { spec, status: emptyStatusSchema("Community") },
       columns: [],
     },

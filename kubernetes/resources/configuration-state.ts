@@ -47,7 +47,7 @@ export const configurationStateKind: ResourceKind = {
       name: "v1beta1",
       description:
         "Whether the controller, or the speaker of one node, accepted the present configuration. Labels: metallb.io/component-type (controller or speaker), metallb.io/node-name (speakers).",
-      storage: true,
+      isStorage: true,
       properties: { status },
       columns: [
         { name: "Result", path: ".status.result", type: "string" },

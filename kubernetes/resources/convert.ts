@@ -20,31 +20,31 @@ const shared = [
  * throws.
  */
 export function convertBGPPeer<Peer extends object>(peer: Peer, version: string): Peer {
-  return converted(peer as Fields, version) as Peer
+  return convertFields(peer as Fields, version) as Peer
 }
 
 /** Conversion functions by CRD name. */
 export const convertersByCrdName = { [`bgppeers.${metallbApiGroup}`]: convertBGPPeer }
 
-function converted(peer: Fields, version: string): Fields {
+function convertFields(peer: Fields, version: string): Fields {
   const apiVersion = `${metallbApiGroup}/${version}`
   if (peer["apiVersion"] === apiVersion) return peer
-  const from = fields(peer["spec"])
+  const from = asFields(peer["spec"])
   const spec: Record<string, unknown> = {
     holdTime: from["holdTime"] ?? "0s",
     keepaliveTime: from["keepaliveTime"] ?? "0s",
   }
   for (const name of shared) if (from[name] !== undefined) spec[name] = from[name]
-  const selectors = Array.isArray(from["nodeSelectors"]) ? from["nodeSelectors"].map(fields) : []
-  if (version === "v1beta1") spec["nodeSelectors"] = selectors.map(legacySelector)
+  const selectors = Array.isArray(from["nodeSelectors"]) ? from["nodeSelectors"].map(asFields) : []
+  if (version === "v1beta1") spec["nodeSelectors"] = selectors.map(toLegacySelector)
   else if (selectors.length > 0) spec["nodeSelectors"] = selectors
   return { ...peer, apiVersion, spec }
 }
 
-const fields = (value: unknown): Fields => (typeof value === "object" && value !== null ? (value as Fields) : {})
+const asFields = (value: unknown): Fields => (typeof value === "object" && value !== null ? (value as Fields) : {})
 
-function legacySelector({ matchLabels, matchExpressions }: Fields): Fields {
-  const terms = Array.isArray(matchExpressions) ? matchExpressions.map(fields) : []
+function toLegacySelector({ matchLabels, matchExpressions }: Fields): Fields {
+  const terms = Array.isArray(matchExpressions) ? matchExpressions.map(asFields) : []
   return {
     matchLabels: matchLabels ?? {},
     matchExpressions: terms.map(({ key, operator, values }) => ({ key, operator, values: values ?? [] })),

@@ -3,15 +3,15 @@ import { integerField, objectField } from "../../config/resources/schema.ts"
 import type { ResourceKind } from "./kind.ts"
 
 // Returns the schema of an address counter. It is an int64, because the count of an IPv6 pool can reach 2⁶³−1.
-const counter = (description: string) => integerField({ format: "int64", description })
+const counterField = (description: string) => integerField({ format: "int64", description })
 
 const status = objectField(
   "How full the pool is.",
   {
-    assignedIPv4: counter("IPv4 addresses in use."),
-    assignedIPv6: counter("IPv6 addresses in use."),
-    availableIPv4: counter("IPv4 addresses still free."),
-    availableIPv6: counter("IPv6 addresses still free."),
+    assignedIPv4: counterField("IPv4 addresses in use."),
+    assignedIPv6: counterField("IPv6 addresses in use."),
+    availableIPv4: counterField("IPv4 addresses still free."),
+    availableIPv6: counterField("IPv6 addresses still free."),
   },
   ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"],
 )
@@ -23,7 +23,7 @@ export const ipAddressPoolKind: ResourceKind = {
     {
       name: "v1beta1",
       description: "A pool of addresses for Services of type LoadBalancer.",
-      storage: true,
+      isStorage: true,
       properties: { spec, status },
       required: ["spec"],
       columns: [

@@ -10,13 +10,13 @@ export interface ResourceKind {
   /** The API versions of the kind. Exactly one is the storage version. */
   readonly versions: readonly ResourceVersion[]
   /** True if a webhook converts between the versions. */
-  readonly conversion?: boolean
+  readonly hasConversionWebhook?: boolean
 }
 
 export interface ResourceVersion {
   readonly name: string
   readonly description: string
-  readonly storage: boolean
+  readonly isStorage: boolean
   readonly deprecationWarning?: string
   readonly properties: { readonly spec?: TypedSchema; readonly status?: TypedSchema }
   /** Required top-level properties. Default none. */
@@ -24,12 +24,12 @@ export interface ResourceVersion {
   readonly columns: readonly PrinterColumn[]
 }
 
-/** A column of `kubectl get`. `wide` ones show with `-o wide` only. */
+/** A column of `kubectl get`. `isWide` ones show with `-o wide` only. */
 export interface PrinterColumn {
   readonly name: string
   readonly path: string
   readonly type: "string" | "boolean" | "integer" | "date"
-  readonly wide?: boolean
+  readonly isWide?: boolean
 }
 
 /** A CustomResourceDefinition (`apiextensions.k8s.io/v1`) as plain data. */
@@ -77,7 +77,7 @@ export interface DefinitionVersion {
 export const metallbApiGroup = "metallb.io"
 
 /** Builds the schema of the whole object, including `apiVersion`, `kind` and `metadata`. */
-const objectSchema = ({ description, properties, required = [] }: ResourceVersion): TypedSchema =>
+const buildObjectSchema = ({ description, properties, required = [] }: ResourceVersion): TypedSchema =>
   objectField(
     description,
     {
@@ -113,26 +113,26 @@ export function buildCrd(resource: ResourceKind): CustomResourceDefinition {
       group,
       names: { kind, listKind: `${kind}List`, plural, singular: kind.toLowerCase() },
       scope: "Namespaced",
-      versions: resource.versions.map(definitionVersion),
-      conversion: resource.conversion === true ? conversion : undefined,
+      versions: resource.versions.map(buildDefinitionVersion),
+      conversion: resource.hasConversionWebhook === true ? conversion : undefined,
     }),
   }
 }
 
-function definitionVersion(version: ResourceVersion): DefinitionVersion {
+function buildDefinitionVersion(version: ResourceVersion): DefinitionVersion {
   const { deprecationWarning } = version
   const columns = version.columns.map(
-    ({ name, path, type, wide }): Column =>
-      omitUndefined({ jsonPath: path, name, priority: wide === true ? 10 : undefined, type }),
+    ({ name, path, type, isWide }): Column =>
+      omitUndefined({ jsonPath: path, name, priority: isWide === true ? 10 : undefined, type }),
   )
   return omitUndefined({
     additionalPrinterColumns: columns.length > 0 ? columns : undefined,
     deprecated: deprecationWarning === undefined ? undefined : true,
     deprecationWarning,
     name: version.name,
-    schema: { openAPIV3Schema: objectSchema(version) },
+    schema: { openAPIV3Schema: buildObjectSchema(version) },
     served: true,
-    storage: version.storage,
+    storage: version.isStorage,
     subresources: { status: {} },
   })
 }

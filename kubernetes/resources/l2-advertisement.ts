@@ -9,13 +9,13 @@ export const l2AdvertisementKind: ResourceKind = {
     {
       name: "v1beta1",
       description: "Announces the addresses of pools on the local network, by ARP for IPv4 and NDP for IPv6.",
-      storage: true,
+      isStorage: true,
       properties: { spec, status: emptyStatusSchema("L2Advertisement") },
       columns: [
         { name: "IPAddressPools", path: ".spec.ipAddressPools", type: "string" },
         { name: "IPAddressPool Selectors", path: ".spec.ipAddressPoolSelectors", type: "string" },
         { name: "Interfaces", path: ".spec.interfaces", type: "string" },
-        { name: "Node Selectors", path: ".spec.nodeSelectors", type: "string", wide: true },
+        { name: "Node Selectors", path: ".spec.nodeSelectors", type: "string", isWide: true },
       ],
     },
   ],

@@ -51,7 +51,7 @@ export const serviceReportKind: ResourceKind = {
     {
       name: "v1beta1",
       description: `The problems with Services that the speaker of one node has found. The controller reads it and writes the conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable into these Services.`,
-      storage: true,
+      isStorage: true,
       properties: { spec: serviceReportSpec },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],

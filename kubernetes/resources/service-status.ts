@@ -4,13 +4,13 @@ import { unusedField } from "./fields.ts"
 import type { PrinterColumn, ResourceKind } from "./kind.ts"
 
 /** Returns the schema of a string field that cannot be changed. */
-const immutable = (description: string) =>
+const immutableField = (description: string) =>
   stringField({ description, "x-kubernetes-validations": [celRule("self == oldSelf", "Value is immutable")] })
 
 const identity = {
-  node: immutable("The announcing node."),
-  serviceName: immutable("Name of the Service."),
-  serviceNamespace: immutable("Namespace of the Service."),
+  node: immutableField("The announcing node."),
+  serviceName: immutableField("Name of the Service."),
+  serviceNamespace: immutableField("Namespace of the Service."),
 }
 
 const l2Status = objectField("Where the traffic of the Service arrives.", {
@@ -26,7 +26,7 @@ const bgpStatus = objectField("The BGP peers to which the node announces the Ser
   peers: arrayField(stringField(), "BGPPeers to which the route is advertised, sorted."),
 })
 
-const columns = (node: string): readonly PrinterColumn[] => [
+const defineColumns = (node: string): readonly PrinterColumn[] => [
   { name: node, path: ".status.node", type: "string" },
   { name: "Service Name", path: ".status.serviceName", type: "string" },
   { name: "Service Namespace", path: ".status.serviceNamespace", type: "string" },
@@ -39,9 +39,9 @@ export const serviceL2StatusKind: ResourceKind = {
     {
       name: "v1beta1",
       description: "Which node receives the traffic of a Service in layer 2 mode. Written by speakers.",
-      storage: true,
+      isStorage: true,
       properties: { spec: unusedField(), status: l2Status },
-      columns: columns("Allocated Node"),
+      columns: defineColumns("Allocated Node"),
     },
   ],
 }
@@ -53,9 +53,9 @@ export const serviceBGPStatusKind: ResourceKind = {
     {
       name: "v1beta1",
       description: "To which peers a node announces a Service by BGP. Written by speakers.",
-      storage: true,
+      isStorage: true,
       properties: { spec: unusedField(), status: bgpStatus },
-      columns: columns("Node"),
+      columns: defineColumns("Node"),
     },
   ],
 }

@@ -42,7 +42,7 @@ export const silentNodeReportKind: ResourceKind = {
       name: "v1beta1",
       description:
         "The nodes that do not answer the speaker of one node. The controller reads these reports and decides whether a node is dead.",
-      storage: true,
+      isStorage: true,
       properties: { spec: silentNodeReportSpec },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],

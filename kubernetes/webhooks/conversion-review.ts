@@ -7,7 +7,7 @@ const versions = ["apiextensions.k8s.io/v1", "apiextensions.k8s.io/v1beta1"]
 const convertible = ["metallb.io/v1beta1", "metallb.io/v1beta2"]
 
 export interface ConversionResult {
-  readonly answer: JsonObject
+  readonly response: JsonObject
   /** The reason why the conversion failed. The response contains it too. */
   readonly failure?: string
 }
@@ -26,9 +26,9 @@ export function convertReview(body: unknown): Result<ConversionResult, string> {
   const converted = convertAll(objects, asString(desiredAPIVersion))
   if (!converted.ok) {
     const result = { status: "Failure", message: converted.error }
-    return ok({ answer: respond({ convertedObjects: [], result }), failure: converted.error })
+    return ok({ response: respond({ convertedObjects: [], result }), failure: converted.error })
   }
-  return ok({ answer: respond({ convertedObjects: converted.value, result: { status: "Success" } }) })
+  return ok({ response: respond({ convertedObjects: converted.value, result: { status: "Success" } }) })
 }
 
 function convertAll(objects: unknown, desired: string): Result<readonly JsonObject[], string> {

@@ -29,14 +29,14 @@ export async function readExistingResources(
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
-    if (!listed.ok) return err(failure(name, needed, collections[name].kind, listed.error))
-    found[name] = name === "nodes" ? listed.value.map(toNodeFacts) : resources(listed.value, collections[name])
+    if (!listed.ok) return err(formatListError(name, needed, collections[name].kind, listed.error))
+    found[name] = name === "nodes" ? listed.value.map(toNodeFacts) : toValidFacts(listed.value, collections[name])
   }
   // The schema check gave each spec the shape of its kind.
   return ok(found as Partial<ConfigurationFacts>)
 }
 
-function failure(
+function formatListError(
   name: ExistingResourceListName,
   needed: readonly ExistingResourceListName[],
   kind: string,
@@ -46,7 +46,10 @@ function failure(
   return `${inner}\nfailed to get existing ${name === "l2Advertisements" ? "v1beta1.L2Advertisement" : kind} objects`
 }
 
-function resources(objects: readonly JsonObject[], { kind }: Collection<ConfigurationKind>): readonly ResourceFacts[] {
+function toValidFacts(
+  objects: readonly JsonObject[],
+  { kind }: Collection<ConfigurationKind>,
+): readonly ResourceFacts[] {
   return objects.flatMap((object) => {
     const facts = toResourceFacts(object, kind)
     return facts.ok ? [facts.value] : []

@@ -42,7 +42,7 @@ export interface Webhooks {
   /** Returns an error response if method, path or content type is wrong, so that the body need not be read. */
   refuseByHead(head: WebhookRequestHead): WebhookResponse | undefined
   /** Handles a request. Returns undefined for an unknown path. Never throws. */
-  answer(request: WebhookRequest): Promise<WebhookResponse | undefined>
+  handle(request: WebhookRequest): Promise<WebhookResponse | undefined>
   counts(): readonly WebhookCount[]
 }
 
@@ -70,29 +70,35 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     return ++entry.count
   }
 
-  async function answer(request: WebhookRequest): Promise<WebhookResponse | undefined> {
+  async function handle(request: WebhookRequest): Promise<WebhookResponse | undefined> {
     try {
       return await route(request)
     } catch (error) {
       count(request.path, "failed")
       log.error("a webhook failed: internal error", { webhook: request.path, error })
-      return text(500, "internal error")
+      return toTextResponse(500, "internal error")
     }
   }
 
-  function refusal(path: string, status: number, message: string): WebhookResponse {
+  function refuseRequest(path: string, status: number, message: string): WebhookResponse {
     const times = count(path, status === 503 ? "busy" : "bad-request")
     // Any Pod can send such requests, so only the 1st, 10th, 100th and so on are logged.
     if (/^10*$/.test(String(times)))
       log.error("a webhook request was refused", { webhook: path, error: message, times })
-    return rules.has(path) ? json(status, buildAdmissionError(undefined, status, message)) : text(status, message)
+    return rules.has(path)
+      ? toJsonResponse(status, buildAdmissionError(undefined, status, message))
+      : toTextResponse(status, message)
   }
 
   function refuseByHead({ method, path, contentType }: WebhookRequestHead): WebhookResponse | undefined {
-    if (!rules.has(path) && path !== conversionPath) return text(404, "not found")
-    if (method !== "POST") return refusal(path, 405, "use POST")
+    if (!rules.has(path) && path !== conversionPath) return toTextResponse(404, "not found")
+    if (method !== "POST") return refuseRequest(path, 405, "use POST")
     if (contentType.split(";")[0]?.trim().toLowerCase() === "application/json") return undefined
-    return refusal(path, 400, `contentType=${JSON.stringify(contentType.slice(0, 100))}, expected application/json`)
+    return refuseRequest(
+      path,
+      400,
+      `contentType=${JSON.stringify(contentType.slice(0, 100))}, expected application/json`,
+    )
   }
 
   async function route(request: WebhookRequest): Promise<WebhookResponse | undefined> {
@@ -101,7 +107,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     if (rule === undefined && path !== conversionPath) return undefined
     const early = refuseByHead(request)
     if (early !== undefined) return early
-    const refuse = (status: number, message: string) => refusal(path, status, message)
+    const refuse = (status: number, message: string) => refuseRequest(path, status, message)
     const parsed = parseExactJson(body)
     if (parsed === undefined) return refuse(400, "the body is not JSON")
     if (rule === undefined) return convert(parsed, refuse)
@@ -110,7 +116,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     if (inFlight >= maxInFlight) return refuse(503, `${maxInFlight} reviews are already in progress`)
     inFlight++
     try {
-      return json(200, await admit(admission.value, rule))
+      return toJsonResponse(200, await admit(admission.value, rule))
     } finally {
       inFlight--
     }
@@ -148,21 +154,21 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
   function convert(parsed: unknown, refuse: (status: number, message: string) => WebhookResponse): WebhookResponse {
     const converted = convertReview(parsed)
     if (!converted.ok) return refuse(400, converted.error)
-    const { answer, failure } = converted.value
+    const { response, failure } = converted.value
     count(conversionPath, failure === undefined ? "converted" : "failed")
     if (failure !== undefined) log.error("a BGPPeer was not converted", { webhook: conversionPath, error: failure })
-    return json(200, answer)
+    return toJsonResponse(200, response)
   }
 
-  return { refuseByHead, answer, counts: () => [...counted.values()].map((entry) => ({ ...entry })) }
+  return { refuseByHead, handle, counts: () => [...counted.values()].map((entry) => ({ ...entry })) }
 }
 
-const json = (status: number, value: unknown): WebhookResponse => ({
+const toJsonResponse = (status: number, value: unknown): WebhookResponse => ({
   status,
   type: "application/json",
   body: stringifyExactJson(value),
 })
-const text = (status: number, message: string): WebhookResponse => ({
+const toTextResponse = (status: number, message: string): WebhookResponse => ({
   status,
   type: "text/plain; charset=utf-8",
   body: `${message}\n`,

@@ -26,14 +26,14 @@ export type ExistingResourceListName = Exclude<
 >
 
 const allowed: ReviewResult = { decision: "allowed", warnings: [] }
-const denied = (text: string): ReviewResult => ({ decision: "denied", text })
+const deny = (text: string): ReviewResult => ({ decision: "denied", text })
 const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
 type ListNames = readonly [ExistingResourceListName, ...ExistingResourceListName[]]
 
 /** The lists that each kind is validated together with. Its own list comes first. */
-const parts: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
+const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],
   BGPAdvertisement: ["bgpAdvertisements", "pools", "nodes"],
@@ -48,9 +48,9 @@ export function prepareReview(
 ): { readonly review: ReviewResult } | { readonly needed: readonly ExistingResourceListName[] } {
   // Objects in other namespaces are never read, so only their creation is denied.
   if (operation === "CREATE" && namespace !== installNamespace)
-    return { review: denied(`resource must be created in ${installNamespace} namespace`) }
+    return { review: deny(`resource must be created in ${installNamespace} namespace`) }
   if (kind === "BFDProfile") return operation === "DELETE" ? { needed: ["peers"] } : { review: allowed }
-  return operation === "DELETE" ? { review: allowed } : { needed: parts[kind] }
+  return operation === "DELETE" ? { review: allowed } : { needed: listsByKind[kind] }
 }
 
 /** Validates the whole configuration that would result from the request. */
@@ -63,25 +63,25 @@ export function reviewAdmission(
   const { kind, operation, object } = request
   if (kind === "BFDProfile") {
     const user = existing.peers?.find(({ spec }) => operation === "DELETE" && spec.bfdProfile === object.name)
-    return user ? denied(`failed to delete BFDProfile ${object.name}, used by BGPPeer ${user.name}`) : allowed
+    return user ? deny(`failed to delete BFDProfile ${object.name}, used by BGPPeer ${user.name}`) : allowed
   }
-  const [own] = parts[kind]
+  const [own] = listsByKind[kind]
   const others = (existing[own] ?? []).filter(({ name }) => name !== object.name)
-  const facts: ConfigurationFacts = { ...nothing, ...existing, [own]: [...others, object] }
+  const facts: ConfigurationFacts = { ...emptyFacts, ...existing, [own]: [...others, object] }
   const compiled = compileConfiguration(withoutForwardReferences(facts), { namespace: installNamespace, mode })
   if (!compiled.ok) {
     const texts = compiled.error.slice(0, maxErrorsShown).map(({ text }) => text)
     const more = compiled.error.length - texts.length
-    return denied([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
+    return deny([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
   }
-  const warns = kind === "BGPPeer" && operation === "CREATE" && object.spec["disableMP"] === true
+  const isDeprecated = kind === "BGPPeer" && operation === "CREATE" && object.spec["disableMP"] === true
   const notes = findModeWarnings(mode, facts).filter(
     (note) => note.object.kind === kind && [note.object.name, note.other].includes(object.name),
   )
-  return { decision: "allowed", warnings: [...(warns ? [deprecated] : []), ...notes.map(({ text }) => text)] }
+  return { decision: "allowed", warnings: [...(isDeprecated ? [deprecated] : []), ...notes.map(({ text }) => text)] }
 }
 
-const nothing: ConfigurationFacts = {
+const emptyFacts: ConfigurationFacts = {
   pools: [],
   l2Advertisements: [],
   bgpAdvertisements: [],

@@ -17,7 +17,7 @@ export interface WebhookRule {
 
 export const conversionPath = "/convert"
 
-const row = (
+const defineRule = (
   kind: ConfigurationKind,
   resource: string,
   name: string,
@@ -33,10 +33,10 @@ const row = (
 })
 
 export const webhookRules: readonly WebhookRule[] = [
-  row("BGPPeer", "bgppeers", "bgppeersvalidationwebhook", undefined, "v1beta2"),
-  row("IPAddressPool", "ipaddresspools", "ipaddresspoolvalidationwebhook"),
-  row("BGPAdvertisement", "bgpadvertisements", "bgpadvertisementvalidationwebhook"),
-  row("Community", "communities", "communityvalidationwebhook"),
-  row("BFDProfile", "bfdprofiles", "bfdprofilevalidationwebhook", ["CREATE", "DELETE"]),
-  row("L2Advertisement", "l2advertisements", "l2advertisementvalidationwebhook"),
+  defineRule("BGPPeer", "bgppeers", "bgppeersvalidationwebhook", undefined, "v1beta2"),
+  defineRule("IPAddressPool", "ipaddresspools", "ipaddresspoolvalidationwebhook"),
+  defineRule("BGPAdvertisement", "bgpadvertisements", "bgpadvertisementvalidationwebhook"),
+  defineRule("Community", "communities", "communityvalidationwebhook"),
+  defineRule("BFDProfile", "bfdprofiles", "bfdprofilevalidationwebhook", ["CREATE", "DELETE"]),
+  defineRule("L2Advertisement", "l2advertisements", "l2advertisementvalidationwebhook"),
 ]

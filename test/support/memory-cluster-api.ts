@@ -58,7 +58,7 @@ export class MemoryClusterApi implements ClusterApi {
   readonly silentNodeReports: SilentNodeReport[] = []
   readonly #latestSilentNodes = new Map<string, ReceivedSilentNodeReport>()
   /** The desired Pod readiness, by node. */
-  readonly podReadiness = new Map<string, "not-ready" | "as-they-are">()
+  readonly podReadiness = new Map<string, "not-ready" | "restored">()
   /** The time at which each node's kubelet renewed its Lease. */
   readonly kubeletLeases = new Map<string, string>()
   /** Can override the outcome of a write, or delay it. Returning undefined lets it proceed. */
@@ -171,7 +171,7 @@ export class MemoryClusterApi implements ClusterApi {
   }
 
   /** By `<kind> <node>`. */
-  desiredServiceStatuses({ removed, ...update }: DesiredServiceStatuses): void {
+  setDesiredServiceStatuses({ removed, ...update }: DesiredServiceStatuses): void {
     const before = removed && this.serviceStatuses.get(`${update.kind} ${update.nodeName}`)?.services
     const desired = { ...update, services: new Map([...(before ?? []), ...update.services]) }
     for (const key of removed ?? []) desired.services.delete(key)
@@ -179,11 +179,11 @@ export class MemoryClusterApi implements ClusterApi {
     this.serviceStatusSets.push(desired)
   }
 
-  desiredSessionStates(desired: DesiredSessionStates): void {
+  setDesiredSessionStates(desired: DesiredSessionStates): void {
     this.sessionStateSets.push(desired)
   }
 
-  desiredServiceConditions({ type, services }: DesiredServiceConditions): void {
+  setDesiredServiceConditions({ type, services }: DesiredServiceConditions): void {
     this.conditionSets.push({ type, services })
     for (const [key, { uid, condition }] of services) {
       const service = this.services.get(key)
@@ -203,13 +203,13 @@ export class MemoryClusterApi implements ClusterApi {
     this.#changed("silent-nodes")
   }
 
-  desiredPodReadiness(node: string, readiness: "not-ready" | "as-they-are"): void {
+  setDesiredPodReadiness(node: string, readiness: "not-ready" | "restored"): void {
     this.podReadiness.set(node, readiness)
   }
 
   checkConnection(): void {}
 
-  kubeletRenewed = async (node: string): Promise<string | undefined> => this.kubeletLeases.get(node)
+  readKubeletRenewTime = async (node: string): Promise<string | undefined> => this.kubeletLeases.get(node)
 
   clearDesiredState(): void {
     for (const desired of [this.poolStatuses, this.configurationReports, this.serviceStatuses]) desired.clear()

@@ -63,7 +63,7 @@ export function watchObjects(
       const shared = lost.length === needed.length ? `the cluster. ${lost[0]?.[1]}` : undefined
       return new Map(lost.map(([kind, error]) => [kind, shared ?? error]))
     },
-    complete: () => feeds.every(({ feed }) => feed.listed || feed.connection.kind === "lost"),
+    complete: () => feeds.every(({ feed }) => feed.isListed || feed.connection.kind === "lost"),
     async stop() {
       await Promise.all(feeds.map(({ feed }) => feed.stop()))
     },
@@ -76,7 +76,7 @@ function idOf(kind: string, key: string): string {
   return toObjectKey({ kind, namespace, name })
 }
 
-function readErrorOf({ connection, listed }: Informer<JsonObject>): readonly string[] {
+function readErrorOf({ connection, isListed }: Informer<JsonObject>): readonly string[] {
   if (connection.kind !== "lost") return []
-  return [listed ? `${connection.reason}. The data shown may be out of date` : connection.reason]
+  return [isListed ? `${connection.reason}. The data shown may be out of date` : connection.reason]
 }

@@ -8,33 +8,33 @@ import { getName } from "../metadata.ts"
 export function toNodeFacts(node: JsonObject): NodeFacts {
   const metadata = getObjectAt(node, "metadata")
   const status = getObjectAt(node, "status")
-  const addressesOfType = (wanted: string) =>
+  const getAddresses = (wanted: string) =>
     asObjectArray(status["addresses"]).flatMap(({ type, address }) =>
       type === wanted ? (parseIp(asString(address)) ?? []) : [],
     )
-  const externalIPs = addressesOfType("ExternalIP")
-  const taints = taintsOf(getObjectAt(node, "spec"))
+  const externalIPs = getAddresses("ExternalIP")
+  const taints = readTaints(getObjectAt(node, "spec"))
   return omitUndefined({
     name: asString(metadata["name"]),
     labels: asStringMap(metadata["labels"]),
     networkUnavailable: asObjectArray(status["conditions"]).some(
       ({ type, status }) => type === "NetworkUnavailable" && status === "True",
     ),
-    internalIPs: addressesOfType("InternalIP"),
+    internalIPs: getAddresses("InternalIP"),
     externalIPs: externalIPs.length > 0 ? externalIPs : undefined,
     taints: taints.length > 0 ? taints : undefined,
   })
 }
 
 /** Returns the taints sorted and without `timeAdded`. */
-function taintsOf(spec: JsonObject): readonly Taint[] {
+function readTaints(spec: JsonObject): readonly Taint[] {
   const taints = asObjectArray(spec["taints"]).map(({ key, value, effect }) => ({
     key: asString(key),
     value: asString(value),
     effect: asString(effect),
   }))
-  const order = ({ key, effect }: Taint) => `${key} ${effect}`
-  return taints.sort((a, b) => (order(a) < order(b) ? -1 : 1))
+  const getSortKey = ({ key, effect }: Taint) => `${key} ${effect}`
+  return taints.sort((a, b) => (getSortKey(a) < getSortKey(b) ? -1 : 1))
 }
 
 /** Converts a Namespace to facts. */

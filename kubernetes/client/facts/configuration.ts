@@ -54,12 +54,12 @@ export function toConfigurationFacts(
   secrets: Informer<SecretFacts> | undefined,
 ): ConfigurationFacts {
   return omitUndefined({
-    pools: all(resources.pools),
-    l2Advertisements: all(resources.l2Advertisements),
-    bgpAdvertisements: all(resources.bgpAdvertisements),
-    peers: all(resources.peers),
-    communities: all(resources.communities),
-    bfdProfiles: all(resources.bfdProfiles),
+    pools: listFacts(resources.pools),
+    l2Advertisements: listFacts(resources.l2Advertisements),
+    bgpAdvertisements: listFacts(resources.bgpAdvertisements),
+    peers: listFacts(resources.peers),
+    communities: listFacts(resources.communities),
+    bfdProfiles: listFacts(resources.bfdProfiles),
     passwordSecrets: secrets && [...secrets.values.values()],
     nodes: [...nodes.values.values()],
     namespaces: [...namespaces.values.values()],
@@ -67,5 +67,5 @@ export function toConfigurationFacts(
 }
 
 /** The cast is safe, because each spec was validated against its schema. */
-const all = <Spec>(informer: Informer<ResourceFacts>) =>
+const listFacts = <Spec>(informer: Informer<ResourceFacts>) =>
   [...informer.values.values()] as ResourceFacts<unknown>[] as ResourceFacts<Spec>[]

@@ -13,7 +13,7 @@ export function toEndpointSliceFacts(slice: JsonObject): EndpointSliceFacts | un
   const metadata = getObjectAt(slice, "metadata")
   const service = asString(getObjectAt(metadata, "labels")["kubernetes.io/service-name"])
   if (service === "") return undefined
-  const tcpPorts = tcpPortsOf(slice)
+  const tcpPorts = readTcpPorts(slice)
   return {
     service: `${asString(metadata["namespace"])}/${service}`,
     endpoints: asObjectArray(slice["endpoints"]).map((endpoint) => {
@@ -30,7 +30,7 @@ export function toEndpointSliceFacts(slice: JsonObject): EndpointSliceFacts | un
 }
 
 /** Returns the slice's numbered TCP ports. The protocol defaults to TCP. */
-const tcpPortsOf = (slice: JsonObject): readonly number[] =>
+const readTcpPorts = (slice: JsonObject): readonly number[] =>
   asObjectArray(slice["ports"])
     .filter(({ protocol = "TCP" }) => protocol === "TCP")
     .flatMap(({ port }) => (typeof port === "number" ? [port] : []))

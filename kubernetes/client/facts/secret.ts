@@ -20,7 +20,7 @@ export function createSecretReader(): (secret: JsonObject) => SecretFacts {
     if (encoded === undefined) return { name, type }
     const text = Buffer.from(asString(encoded), "base64").toString()
     const before = last.get(name)
-    const password = before?.holds(text) ? before : new SecretText(text)
+    const password = before?.equals(text) ? before : new SecretText(text)
     setMostRecent(last, name, password, maxCachedPasswords)
     return { name, type, password }
   }

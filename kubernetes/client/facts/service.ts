@@ -20,7 +20,7 @@ export function toServiceFacts(service: JsonObject): ServiceFacts {
   const clusterIPs = asStringArray(spec["clusterIPs"])
   const clusterIP = asString(spec["clusterIP"])
   const externalIPs = asStringArray(spec["externalIPs"])
-  const conditions = serviceConditions(service)
+  const conditions = readConditions(service)
   return omitUndefined({
     key: `${namespace}/${name}`,
     namespace,
@@ -45,7 +45,7 @@ export function toServiceFacts(service: JsonObject): ServiceFacts {
     ingress: asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).map((entry) => ({
       ip: asString(entry["ip"]),
     })),
-    foreignStatusWriter: foreignStatusWriter(metadata) || undefined,
+    foreignStatusWriter: findForeignStatusWriter(metadata) || undefined,
     conditions: Object.keys(conditions).length > 0 ? conditions : undefined,
   })
 }
@@ -53,13 +53,13 @@ export function toServiceFacts(service: JsonObject): ServiceFacts {
 /** MetalLB's field manager is the name of its binary. */
 const ownManagers = new Set(["troupe", "controller"])
 
-const foreignStatusWriter = ({ managedFields }: JsonObject): string | undefined =>
+const findForeignStatusWriter = ({ managedFields }: JsonObject): string | undefined =>
   asArray(managedFields)
     .filter((entry) => "f:ingress" in getObjectAt(entry, "fieldsV1", "f:status", "f:loadBalancer"))
     .map((entry) => asString(getObjectAt(entry)["manager"]))
     .find((manager) => !ownManagers.has(manager))
 
-function serviceConditions(service: JsonObject): Readonly<Record<string, ServiceCondition>> {
+function readConditions(service: JsonObject): Readonly<Record<string, ServiceCondition>> {
   const found = asObjectArray(getObjectAt(service, "status")["conditions"])
   return Object.fromEntries(
     found.flatMap(({ type, status, reason, message }) =>

@@ -102,7 +102,7 @@ export class ScenarioCluster {
   /** Returns the object at an API path, or undefined if it does not exist. */
   readonly read = async (at: string): Promise<JsonObject | undefined> => {
     const [, resource = ""] = /\/([a-z]+)(?:\/[^/]+)?$/.exec(at) ?? []
-    const answer = await this.#cluster.request({ verb: "get", path: at, resource, exact: true })
+    const answer = await this.#cluster.request({ verb: "get", path: at, resource, hasExactIntegers: true })
     if (answer.ok) return getObjectAt(answer.value)
     if (answer.error.kind === "refused" && answer.error.status === 404) return undefined
     throw new Error(`${at}: ${answer.error.message}`)

@@ -40,14 +40,14 @@ interface User {
 }
 
 async function user(t: ExecutionContext): Promise<User> {
-  const home = mkdtempSync(path.join(tmpdir(), "troupe-kubectl-"))
+  const homeDirectory = mkdtempSync(path.join(tmpdir(), "troupe-kubectl-"))
   const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } }
   const api = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions, seeds: [namespace] })
   t.teardown(async () => {
     await api.close()
-    rmSync(home, { recursive: true })
+    rmSync(homeDirectory, { recursive: true })
   })
-  const env = { PATH: process.env["PATH"] ?? "", HOME: home, KUBECONFIG: "/dev/null", EDITOR: "true" }
+  const env = { PATH: process.env["PATH"] ?? "", HOME: homeDirectory, KUBECONFIG: "/dev/null", EDITOR: "true" }
   const spawnKubectl = (line: string) =>
     spawn(kubectl, ["--server", api.url, ...line.split(" ")], { env, stdio: "pipe" })
   const run = async (line: string, input?: unknown): Promise<Output> => {
@@ -318,7 +318,7 @@ live("common `kubectl create` subcommands, run, expose and scale work", async (t
     "create role reader --verb=get --resource=pods",
     "create clusterrole reader --verb=get --resource=pods",
     "create rolebinding reader --role=reader --serviceaccount=default:default",
-    "create clusterrolebinding reader --clusterrole=reader --user=somebody",
+    "create clusterrolebinding reader --clusterrole=reader --user=alice",
     "create ingress web --rule=a.example/path=web:80",
     "create quota small --hard=pods=2",
     "create poddisruptionbudget web --selector=app=web --min-available=1",

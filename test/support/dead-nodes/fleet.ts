@@ -139,8 +139,8 @@ export async function fleet(
   }
   for (const name of names) startSpeaker(name)
   const environment = simulator.environment("controller", { addresses: ["10.0.1.1"] })
-  const setDesiredReadiness = cluster.desiredPodReadiness.bind(cluster)
-  cluster.desiredPodReadiness = (node, what) => {
+  const setDesiredReadiness = cluster.setDesiredPodReadiness.bind(cluster)
+  cluster.setDesiredPodReadiness = (node, what) => {
     if (what === "not-ready") fences.push({ node, atMs: now(), machine: { ...machine(node) } })
     setDesiredReadiness(node, what)
   }

@@ -274,15 +274,15 @@ test("an object is written in one version and read in another, with a warning fo
   const { http } = await server(t, { definitions: [versioned], conversions: { "peers.example.org": rename } })
   const old = "/apis/example.org/v1beta1/namespaces/default/peers"
   const now = "/apis/example.org/v1/namespaces/default/peers"
-  const made = await http.post(old, {
+  const created = await http.post(old, {
     apiVersion: "example.org/v1beta1",
     kind: "Peer",
     metadata: { name: "p" },
     spec: { host: "192.0.2.1" },
   })
-  t.is(made.status, 201, made.body.message)
-  t.is(made.body.apiVersion, "example.org/v1beta1")
-  t.is(made.headers.get("warning"), '299 - "use v1"')
+  t.is(created.status, 201, created.body.message)
+  t.is(created.body.apiVersion, "example.org/v1beta1")
+  t.is(created.headers.get("warning"), '299 - "use v1"')
   const read = await http.get(`${now}/p`)
   t.deepEqual([read.body.apiVersion, read.body.spec], ["example.org/v1", { address: "192.0.2.1" }])
   t.is(read.headers.get("warning"), null)
@@ -308,15 +308,15 @@ test("a new CRD is served at once, and deleting it deletes its objects", async (
     spec: {},
   })
   t.is(wrong.status, 422)
-  const made = await http.post(crds, {
+  const created = await http.post(crds, {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
     metadata: { name: "things.example.org" },
     ...definition("things", "Thing", schema),
   })
-  t.is(made.status, 201, made.body.message)
+  t.is(created.status, 201, created.body.message)
   t.true(
-    made.body.status.conditions.some(
+    created.body.status.conditions.some(
       (condition: Json) => condition["type"] === "Established" && condition["status"] === "True",
     ),
   )
@@ -330,9 +330,9 @@ test("a new CRD is served at once, and deleting it deletes its objects", async (
 })
 
 test("integers keep int64 precision in every encoding", async (t) => {
-  const properties = { most: { type: "integer", format: "int64" }, least: { type: "integer" } }
+  const properties = { upper: { type: "integer", format: "int64" }, lower: { type: "integer" } }
   const { http } = await server(t, { definitions: [definition("things", "Thing", { properties })] })
-  const digits = '"most":9223372036854775807,"least":-9007199254740993'
+  const digits = '"upper":9223372036854775807,"lower":-9007199254740993'
   const json = (name: string) =>
     `{"apiVersion":"example.org/v1","kind":"Thing","metadata":{"name":"${name}"},"spec":{${digits}}}`
   const stream = await http.watch(things)
@@ -340,13 +340,13 @@ test("integers keep int64 precision in every encoding", async (t) => {
   t.true((await http.get(`${things}/a`)).text.includes(digits))
   t.true((await http.get(things)).text.includes(digits))
   const yaml =
-    "apiVersion: example.org/v1\nkind: Thing\nmetadata: {name: b}\nspec: {most: 9007199254740993, least: 1}\n"
-  t.regex((await http.apply(`${things}/b?fieldManager=me`, yaml)).text, /"most":9007199254740993,"least":1\b/)
-  t.regex((await http.merge(`${things}/a`, '{"spec":{"least":9007199254740993}}')).text, /"least":9007199254740993\b/)
+    "apiVersion: example.org/v1\nkind: Thing\nmetadata: {name: b}\nspec: {upper: 9007199254740993, lower: 1}\n"
+  t.regex((await http.apply(`${things}/b?fieldManager=me`, yaml)).text, /"upper":9007199254740993,"lower":1\b/)
+  t.regex((await http.merge(`${things}/a`, '{"spec":{"lower":9007199254740993}}')).text, /"lower":9007199254740993\b/)
   // The number exceeds int64, so Go does not treat it as an integer.
   const { status, text } = await http.post(things, json("c").replace("9223372036854775807", "9223372036854775808"))
   t.is(status, 422)
-  t.regex(text, /spec\.most in body must be of type integer/)
+  t.regex(text, /spec\.upper in body must be of type integer/)
   await stream.until((lines) => lines.length === 3)
   await stream.stop()
 })

@@ -92,7 +92,7 @@ test("chaos injects errors, resets and delays only where configured", async (t) 
   t.is((await http.merge(`${configMaps}/a`, {})).status, 500)
   api.chaos.errors = ["reset"]
   await t.throwsAsync(http.merge(`${configMaps}/a`, {}))
-  api.chaos.errors = ["lost-answer"]
+  api.chaos.errors = ["lost-response"]
   await t.throwsAsync(http.merge(`${configMaps}/a`, { data: { x: "2" } }))
   t.is((await http.get(`${configMaps}/a`)).body.data?.x, "2", "applied, although the response was lost")
   Object.assign(api.chaos, { errorRate: 0, delayMs: 50 })
@@ -137,7 +137,7 @@ test("objects can be seeded and accessed without HTTP", async (t) => {
   )
   const copy = api.objects.get("v1", "ConfigMap", "a", "lab")
   if (copy !== undefined) copy["data"] = {}
-  t.deepEqual(api.objects.get("v1", "ConfigMap", "a", "lab")?.["data"], { x: "1" }, "what is given out is a copy")
+  t.deepEqual(api.objects.get("v1", "ConfigMap", "a", "lab")?.["data"], { x: "1" }, "the returned object is a copy")
   api.objects.delete("v1", "ConfigMap", "a", "lab")
   t.is(api.objects.get("v1", "ConfigMap", "a", "lab"), undefined)
 })

@@ -51,7 +51,7 @@ test("types: a required field cannot be undefined, missing or misspelt", (t) => 
     omitUndefined({ med: 5 }),
     // @ts-expect-error: no such field
     omitUndefined({ prefix: "192.0.2.10/32", metric: 5 }),
-    // @ts-expect-error: without `given`, a field that may be absent is not undefined
+    // @ts-expect-error: without `omitUndefined`, a field that may be absent is not undefined
     { prefix: "192.0.2.10/32", med: unknownMed },
   ]
   t.is(wrong.length, 4)

@@ -13,7 +13,7 @@ const mixed = poolNamed("mixed", { addresses: ["10.0.1.0/24", "fc00:1::/120"] },
 
 function result(facts: Partial<ConfigurationFacts>) {
   const compiled = compileConfiguration({ ...nothing, nodes, ...facts })
-  return compiled.ok ? { pools: compiled.value.pools, faults: [] } : { faults: compiled.error.map(({ text }) => text) }
+  return compiled.ok ? { pools: compiled.value.pools, errors: [] } : { errors: compiled.error.map(({ text }) => text) }
 }
 
 for (const [what, spec, pools] of [
@@ -132,12 +132,12 @@ for (const [what, pool, first, second, stands] of [
 ])[])
   test(`two BGP advertisements of a pool: ${what}`, (t) => {
     const bgpAdvertisements = [bgpNamed("a", { localPref: 1, ...first }), bgpNamed("b", { localPref: 2, ...second })]
-    t.deepEqual(result({ pools: [pool], bgpAdvertisements }).faults, stands ? [] : [conflict])
+    t.deepEqual(result({ pools: [pool], bgpAdvertisements }).errors, stands ? [] : [conflict])
   })
 
 test("two identical advertisements are detected", (t) => {
   const same = [bgpNamed("a", { communities: ["1:1"] }), bgpNamed("a", { communities: ["1:1"] })]
-  t.deepEqual(result({ pools: [v4], bgpAdvertisements: same }).faults, [
+  t.deepEqual(result({ pools: [v4], bgpAdvertisements: same }).errors, [
     "duplicate definition of bgpadvertisements. advertisement 1 and 2 are equal",
   ])
 })
@@ -159,9 +159,9 @@ test("a peer's rules are checked in MetalLB's order", (t) => {
     passwordSecret: { name: "b" },
     bfdProfile: "gone",
   }
-  const { faults } = result({ peers: [peerNamed("p", wrong)], bfdProfiles: [], passwordSecrets: [] })
+  const { errors } = result({ peers: [peerNamed("p", wrong)], bfdProfiles: [], passwordSecrets: [] })
   const prefix = "parsing peer p "
-  t.deepEqual(faults, [
+  t.deepEqual(errors, [
     `${prefix}missing local ASN`,
     `${prefix}both peer ASN and dynamicASN specified`,
     `${prefix}peer has both Address and Interface specified`,

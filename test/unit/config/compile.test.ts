@@ -124,7 +124,7 @@ test("a layer 2 advertisement resolves pools, nodes, interfaces and scores", (t)
       l2Named("plain", {}),
       l2Named("same", { interfaces: [] }),
       l2Named("narrow", {
-        ipAddressPools: ["v4", "nobody"],
+        ipAddressPools: ["v4", "missing"],
         ipAddressPoolSelectors: [{ matchLabels: { kind: "four" } }],
         nodeSelectors: zone("2"),
         interfaces: ["eth0"],
@@ -266,7 +266,7 @@ for (const [text, transient] of [
   test(`community ${text} of a BGP advertisement: ${transient ? "transient error" : "permanent error"}`, (t) => {
     const bgpAdvertisements = [bgpNamed("b", { communities: [text] })]
     const result = compileConfiguration({ ...nothing, nodes, pools, bgpAdvertisements })
-    t.deepEqual(result.ok ? [] : result.error.map((error) => error.transient), [transient])
+    t.deepEqual(result.ok ? [] : result.error.map((error) => error.isTransient), [transient])
     const communities = [communityNamed("c", { communities: [{ name: text, value: "1:1" }] })]
     t.deepEqual(errorsOf({ nodes, pools, communities, bgpAdvertisements }), [], "an alias may have any name")
   })

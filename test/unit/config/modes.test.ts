@@ -147,7 +147,7 @@ test("a peer's references must exist, unless Secrets are not watched", (t) => {
   const found = (facts: Partial<ConfigurationFacts>) => errorsOf({ peers, ...facts }, { mode: "frr" })
   t.deepEqual(found({}), [])
   t.deepEqual(
-    found({ bfdProfiles: [], passwordSecrets: [] }).map(({ text, transient }) => [text, transient]),
+    found({ bfdProfiles: [], passwordSecrets: [] }).map(({ text, isTransient }) => [text, isTransient]),
     [
       [
         'parsing peer p secret ref not found for peer config "metallb-system"/"p"\nfailed to parse peer p password secret',
@@ -158,9 +158,9 @@ test("a peer's references must exist, unless Secrets are not watched", (t) => {
   )
   const bfdProfiles = [profile("b")]
   t.deepEqual(
-    found({ bfdProfiles, passwordSecrets: [{ name: "s", type: "Opaque" }] }).map(({ text, transient }) => [
+    found({ bfdProfiles, passwordSecrets: [{ name: "s", type: "Opaque" }] }).map(({ text, isTransient }) => [
       text,
-      transient,
+      isTransient,
     ]),
     [
       [
@@ -188,7 +188,7 @@ test("BFD echo cannot be combined with IPv6 routes", (t) => {
     "pool dual has bgpadvertisement a which references peer p which has bfd echo enabled, which is not possible"
   t.deepEqual(with_({}), [text])
   t.deepEqual(with_({ peers: ["p"] }), [text])
-  t.deepEqual(with_({ peers: ["q", "nobody"] }), [])
+  t.deepEqual(with_({ peers: ["q", "missing"] }), [])
   t.deepEqual(with_({}, poolNamed("dual", { addresses: ["10.0.0.0/24"] })), [])
 })
 
@@ -203,7 +203,7 @@ test("the first error is the one at which MetalLB stops", (t) => {
   const facts: Partial<ConfigurationFacts> = {
     pools: [poolNamed("p", { addresses: [] })],
     communities: [communityNamed("c", { communities: [{ name: "x", value: "y" }] })],
-    peers: [peer("b", { myASN: 0 }), peer("a", { bfdProfile: "nobody" })],
+    peers: [peer("b", { myASN: 0 }), peer("a", { bfdProfile: "missing" })],
     bfdProfiles: [profile("bfd", { minimumTtl: 0 })],
   }
   t.deepEqual(

@@ -117,7 +117,7 @@ test("a password from a Secret gives the same opaque object for the same text", 
 })
 
 test("a peer is marked if it needs a Secret and Secrets are not watched", (t) => {
-  t.like(read({ passwordSecret: { name: "s" } }), { passwordUnread: true })
+  t.like(read({ passwordSecret: { name: "s" } }), { isPasswordUnread: true })
 })
 
 test("a BFD profile is attached to its peers, and a missing one gives MetalLB's error", (t) => {
@@ -135,7 +135,9 @@ test("a BFD profile is attached to its peers, and a missing one gives MetalLB's 
   ])
   const missing = compileConfiguration({ ...nothing, peers, bfdProfiles: [] })
   t.deepEqual(
-    missing.ok ? [] : missing.error.map(({ object, field, text, transient }) => [object.name, field, text, transient]),
+    missing.ok
+      ? []
+      : missing.error.map(({ object, field, text, isTransient }) => [object.name, field, text, isTransient]),
     ["a", "b"].map((name) => [name, "bfdProfile", `peer ${name} referencing non existing bfd profile fast`, true]),
   )
 })

@@ -17,7 +17,7 @@ export function clock() {
   const nextIteration = () => new Promise((resolve) => setImmediate(resolve))
   return {
     time,
-    turn: nextIteration,
+    flush: nextIteration,
     pass: async (ms: number) => {
       for (const endMs = nowMs + ms; nowMs < endMs; nowMs = Math.min(nowMs + 50, endMs)) {
         for (const timer of timers)

@@ -27,7 +27,7 @@ test("a node that recovers gets its traffic back", async (t) => {
   t.is(cluster.cluster.podReadiness.get("node-3"), "not-ready")
   cluster.recover("node-3")
   await cluster.pass(3_000)
-  t.is(cluster.cluster.podReadiness.get("node-3"), "as-they-are")
+  t.is(cluster.cluster.podReadiness.get("node-3"), "restored")
   t.deepEqual(
     cluster.cluster.nodeEvents.map(({ reason }) => reason),
     ["NodeDead", "NodeAlive"],

@@ -28,9 +28,9 @@ function started() {
   }
   const informer = <T>(): Informer<T> => ({
     values: new Map(),
-    listed: true,
+    isListed: true,
     connection: { kind: "connected" },
-    missing: false,
+    isCrdMissing: false,
     listen: (listener) => void listeners.push(listener),
     relist: async () => undefined,
     stop: async () => undefined,
@@ -40,7 +40,7 @@ function started() {
     cluster,
     namespace: "metallb-system",
 
-    informer,
+    startInformer: informer,
     log: memoryLog(),
     time,
   })

@@ -428,8 +428,8 @@ for (const path of paths) {
 }
 
 for (const [what, error] of [
-  ["BGP peers", "desiredSessionStates"],
-  ["status objects", "desiredServiceStatuses"],
+  ["BGP peers", "setDesiredSessionStates"],
+  ["status objects", "setDesiredServiceStatuses"],
 ] as const) {
   test(`repeated crashes of the actor for ${what} do not delay a take-over`, async (t) => {
     const late: number[] = []

@@ -82,7 +82,7 @@ test("a secret text never reaches the log", (t) => {
   t.notRegex(inspect(structuredClone(text)), /hunter2/)
   t.true(isDeepStrictEqual(text, text))
   t.false(isDeepStrictEqual(text, new SecretText("hunter3")))
-  t.true(text.holds("hunter2"))
+  t.true(text.equals("hunter2"))
 })
 
 test("forbidden Secrets delay the configuration, with a reason, until they are allowed", async (t) => {

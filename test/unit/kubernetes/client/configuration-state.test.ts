@@ -127,11 +127,11 @@ test("the object is written despite failures, and not after the desired state is
 
 test("without the Pod the object has no owner, which is logged once", async (t) => {
   const { server, client, log } = await embeddedCluster(t)
-  const { api } = await client("nobody")
+  const { api } = await client("missing")
   api.reportConfiguration({ component: "controller", condition: fine })
   await until(() => verdict(server, "controller") === "Valid", "the verdict")
   t.is(getObjectAt(state(server, "controller"), "metadata")["ownerReferences"], undefined)
-  t.is(log.lines.filter((line) => line.includes("there is no Pod metallb-system/nobody")).length, 1)
+  t.is(log.lines.filter((line) => line.includes("there is no Pod metallb-system/missing")).length, 1)
 })
 
 test("a webhook-only controller maintains the object and summarizes other conditions", async (t) => {

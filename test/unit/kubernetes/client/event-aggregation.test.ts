@@ -13,7 +13,7 @@ const event = (i: number, more: Partial<ServiceEvent> = {}): ServiceEvent => ({
   reason: "nodeAssigned",
   message: 'announcing from node "alpha" with protocol "layer2"',
   component: "metallb-speaker",
-  gatherOn: "alpha",
+  summaryNode: "alpha",
   ...more,
 })
 
@@ -74,8 +74,8 @@ test("kinds have separate limits, and Events without a node are never aggregated
   const { it, alone } = setUp()
   t.is(alone(150), 100)
   t.is(alone(150, { reason: "takenOver" }), 100)
-  t.is(alone(150, { gatherOn: "bravo" }), 100)
-  const { gatherOn: _, ...single } = event(1)
+  t.is(alone(150, { summaryNode: "bravo" }), 100)
+  const { summaryNode: _, ...single } = event(1)
   t.true(Array.from({ length: 500 }, () => it.shouldRecordSeparately(single)).every(Boolean))
 })
 

@@ -60,7 +60,7 @@ function candidate(simulation: LeaseSimulation, id: string, drainMs = 0): Candid
 }
 
 const leaders = (all: readonly Candidate[]) =>
-  all.filter(({ machine, election, crashed }) => !crashed && !machine.paused && election.leading())
+  all.filter(({ machine, election, crashed }) => !crashed && !machine.paused && election.isLeader())
 const working = (all: readonly Candidate[]) =>
   all.filter(({ machine, atWork, crashed }) => !crashed && !machine.paused && atWork)
 
@@ -136,7 +136,7 @@ test("a crashed leader is replaced after the lease expires, and one that stops g
   const stoppedMs = simulation.nowMs
   let stopped = false
   void second?.election.stop().then(() => (stopped = true))
-  t.false(second?.election.leading())
+  t.false(second?.election.isLeader())
   await simulation.runUntil(120_000, check, () => working(all).some((one) => one !== second))
   t.true(stopped)
   t.true(simulation.nowMs - stoppedMs < 5_500, `${simulation.nowMs - stoppedMs} ms`)
@@ -156,7 +156,7 @@ test("the lease is held until the leader's work has stopped", async (t) => {
   const check = () => t.true(working([a, b]).length <= 1)
   await simulation.runUntil(20_000, check)
   void a.election.stop()
-  t.false(a.election.leading())
+  t.false(a.election.isLeader())
   await simulation.runUntil(75_000, check)
   t.true(a.atWork)
   await simulation.runUntil(95_000, check, () => b.atWork)
@@ -182,7 +182,7 @@ test("a leader that resumes after a long pause knows at once that it lost leader
     () => b.atWork,
   )
   t.true(b.atWork)
-  t.false(a.election.leading())
+  t.false(a.election.isLeader())
   await simulation.runUntil(80_000, () => t.true(leaders([a, b]).length <= 1))
   t.false(a.atWork)
   t.regex(a.reasons[0] ?? "", /^could not renew the lease .* for 10 s$|is held by b$/)
@@ -205,7 +205,7 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
     () => !a.atWork,
   )
   t.regex(a.reasons[0] ?? "", /is held by intruder$/)
-  t.is(a.election.holder(), "intruder")
+  t.is(a.election.getHolder(), "intruder")
   // The intruder does not renew, so its lease expires.
   await simulation.runUntil(
     60_000,
@@ -287,8 +287,8 @@ test("of two clients of the embedded API server, one leads and hands over", asyn
   const a = await one("a")
   await until(() => at.has("a"), "the first leads")
   const b = await one("b")
-  await until(() => b.holder() === "a", "the second knows")
-  t.true(a.leading())
+  await until(() => b.getHolder() === "a", "the second knows")
+  t.true(a.isLeader())
   await a.stop()
   await until(() => at.has("b"), "the second leads")
   t.deepEqual([...at], [["b", 1]])

@@ -27,7 +27,7 @@ const file = (name: string, text: string): string => {
 const errorOf = async (text: string, context?: string): Promise<string> => {
   const at = file("config", text)
   const loaded = await loadCluster(omitUndefined({ kubeconfig: at, context }))
-  return loaded.ok ? "no complaint" : loaded.error.replaceAll(at, "FILE")
+  return loaded.ok ? "no error" : loaded.error.replaceAll(at, "FILE")
 }
 
 test.serial("kubeconfig errors name the file and the cause", async (t) => {
@@ -216,7 +216,7 @@ test.serial("inline and file-based certificates and keys are used by both kubeco
   const plain = loadPlainLogin(at, undefined)
   const library = loadKubeconfigLogin([at], undefined)
   if (plain === undefined || !library.ok) throw new Error("it cannot be read")
-  t.deepEqual(await plain.credentials(), await library.value.credentials())
+  t.deepEqual(await plain.loadCredentials(), await library.value.loadCredentials())
   t.is(plain.server, library.value.server)
   t.is(plain.context, library.value.context)
   t.is(plain.namespace, library.value.namespace)

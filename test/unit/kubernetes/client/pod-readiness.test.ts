@@ -44,7 +44,7 @@ async function nodeWithPods(t: ExecutionContext, time: ClientClock) {
 
 test("a dead node's Pods behind a LoadBalancer Service are fenced first, and all are restored", async (t) => {
   const { fake, api, writes, podsOf } = await nodeWithPods(t, systemClock)
-  api.desiredPodReadiness("node-1", "not-ready")
+  api.setDesiredPodReadiness("node-1", "not-ready")
   await until(() => writes().length === 3, "three Pods are not ready")
   t.is(podsOf(writes())[0], "web-1")
   t.is(new Set(podsOf(writes())).size, 3)
@@ -52,7 +52,7 @@ test("a dead node's Pods behind a LoadBalancer Service are fenced first, and all
   const [written] = JSON.parse(writes()[0]?.body ?? "").status.conditions
   t.like(written, { type: "Ready", status: "False", reason: "TroupeNodeIsDead" })
   for (const name of ["cache-1", "web-1", "cache-2"]) fake.put("/api/v1/pods", pod(name, "any", written))
-  api.desiredPodReadiness("node-1", "as-they-are")
+  api.setDesiredPodReadiness("node-1", "restored")
   await until(() => writes().length === 6, "three Pods are ready")
   t.is(new Set(podsOf(writes().slice(3))).size, 3)
   t.like(JSON.parse(writes()[3]?.body ?? "").status.conditions[0], { type: "Ready", status: "True", reason: null })
@@ -67,9 +67,9 @@ test("other Pods are fenced later, even after another controller's write, and no
   }
   const { fake, api, writes, podsOf } = await nodeWithPods(t, { ...systemClock, after })
   fake.put("/api/v1/pods", pod("web-1", "web", { type: "Ready", status: "False", reason: "TroupeNodeIsDead" }))
-  api.desiredPodReadiness("node-1", "not-ready")
+  api.setDesiredPodReadiness("node-1", "not-ready")
   await until(() => pauses.length > 0 || writes().length > 0, "the Pods are read")
-  api.desiredPodReadiness("node-1", "as-they-are")
+  api.setDesiredPodReadiness("node-1", "restored")
   pauses[0]?.()
   await until(() => writes().length > 0, "a Pod is ready again")
   t.deepEqual(podsOf(writes()), ["web-1"])
@@ -87,7 +87,7 @@ test("a dead node's endpoints are updated without kube-controller-manager, excep
     const endpoints = ["uid-elsewhere", "uid-web-1"].map((uid) => ({ targetRef: { uid }, conditions }))
     for (const name of ["peers", "outside"])
       fake.put(slices, { metadata: { name, labels: { "kubernetes.io/service-name": name } }, endpoints })
-    api.desiredPodReadiness("node-1", isReady ? "as-they-are" : "not-ready")
+    api.setDesiredPodReadiness("node-1", isReady ? "restored" : "not-ready")
     await until(() => patches().length >= count, "a patch")
     t.deepEqual(JSON.parse(patches().at(-1)?.body ?? ""), [
       { op: "test", path: "/endpoints/1/targetRef/uid", value: "uid-web-1" },

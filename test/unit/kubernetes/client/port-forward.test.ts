@@ -5,7 +5,7 @@ import { connectTo, temporaryDirectory } from "../../../support/kubernetes/clien
 test("forwarding to a closed port gives an error response and no crash", async (t) => {
   const gateway = await podGateway("http://127.0.0.1:1", "secret")
   t.teardown(gateway.close)
-  gateway.forwards.set("speaker", `${temporaryDirectory()}/nobody.sock`)
+  gateway.forwards.set("speaker", `${temporaryDirectory()}/missing.sock`)
   const cluster = await connectTo(gateway, { user: { token: "secret" } })
   t.teardown(() => cluster.close())
   const forwarded = await cluster.forward({ namespace: "metallb-system", pod: "speaker", port: 17472 })

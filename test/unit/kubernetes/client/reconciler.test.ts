@@ -12,31 +12,31 @@ const wrote: ReconcileResult = { kind: "done", hasWritten: true }
 
 function start(reconcile: ReconcilerOptions["reconcile"], workers = 2) {
   const log = memoryLog()
-  const { time, turn, pass } = clock()
-  return { log, turn, pass, queue: startReconciler({ description: "things", workers, reconcile, log, time }) }
+  const { time, flush, pass } = clock()
+  return { log, flush, pass, queue: startReconciler({ description: "things", workers, reconcile, log, time }) }
 }
 
 test("a key is reconciled once per burst, again if it is added meanwhile, and never concurrently", async (t) => {
   const open: (() => void)[] = []
   const started: string[] = []
-  const { queue, turn } = start(async (key) => {
+  const { queue, flush } = start(async (key) => {
     started.push(key)
     await new Promise<void>((resolve) => open.push(resolve))
     return wrote
   })
   for (const key of ["a", "a", "b", "a", "c"]) queue.add(key)
-  await turn()
+  await flush()
   t.deepEqual(started, ["a", "b"])
   t.like(queue.counts(), { active: 2, depth: 1 })
   queue.add("a")
   queue.add("a")
   open.shift()?.()
-  await turn()
+  await flush()
   open.shift()?.()
-  await turn()
+  await flush()
   t.deepEqual(started, ["a", "b", "c", "a"])
   for (const done of open) done()
-  await turn()
+  await flush()
   t.like(queue.counts(), { active: 0, depth: 0, rounds: 4, writes: 4 })
   await queue.stop()
 })
@@ -136,7 +136,7 @@ test("Retry-After is respected, and a conflict is retried without a log line", a
 test("an exception is logged and retried, and forget drops queued and running work", async (t) => {
   const signals: AbortSignal[] = []
   let open: (() => void) | undefined
-  const { queue, turn, pass, log } = start(async (key, signal) => {
+  const { queue, flush, pass, log } = start(async (key, signal) => {
     signals.push(signal)
     if (key === "bad") throw new Error("a bug")
     await new Promise<void>((resolve) => (open = resolve))
@@ -144,7 +144,7 @@ test("an exception is logged and retried, and forget drops queued and running wo
   })
   queue.add("bad")
   queue.add("slow")
-  await turn()
+  await flush()
   t.true(log.lines[0]?.startsWith("error writing the things failed"))
   queue.forget()
   t.true(signals[1]?.aborted)
@@ -153,7 +153,7 @@ test("an exception is logged and retried, and forget drops queued and running wo
   t.is(signals.length, 2)
   t.like(queue.counts(), { depth: 0, delayed: 0, active: 0 })
   queue.add("slow")
-  await turn()
+  await flush()
   t.false(signals[2]?.aborted)
   const stopping = queue.stop()
   open?.()

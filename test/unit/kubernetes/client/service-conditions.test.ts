@@ -58,7 +58,7 @@ test("conditions are set and changed without affecting addresses or concurrent f
   t.is((await controller(["192.0.2.10"], assigned)).kind, "written")
   await until(() => facts()?.ingress.length === 1, "the address")
 
-  api.desiredServiceConditions(desired({ "default/web": [uid, split] }))
+  api.setDesiredServiceConditions(desired({ "default/web": [uid, split] }))
   await until(() => facts()?.conditions?.[type] !== undefined, "the condition")
   t.deepEqual(facts()?.conditions, { "troupe.dev/AddressAssigned": assigned, [type]: split })
   t.deepEqual(facts()?.ingress, [{ ip: "192.0.2.10" }])
@@ -67,20 +67,20 @@ test("conditions are set and changed without affecting addresses or concurrent f
 
   // A changed message is not a transition, and the controller's own write keeps the condition.
   const moved: ServiceCondition = { ...split, message: "two others have it" }
-  api.desiredServiceConditions(desired({ "default/web": [uid, moved] }))
+  api.setDesiredServiceConditions(desired({ "default/web": [uid, moved] }))
   await until(() => facts()?.conditions?.[type]?.message === moved.message, "the changed message")
   t.is(conditions().find((each) => each["type"] === type)?.["lastTransitionTime"], since)
   const kept: ServiceCondition = { ...assigned, reason: "KeptAddress" }
   t.is((await controller(["192.0.2.10"], kept)).kind, "written")
-  api.desiredServiceConditions(desired({ "default/web": [uid, healed] }))
+  api.setDesiredServiceConditions(desired({ "default/web": [uid, healed] }))
   await until(() => facts()?.conditions?.[type]?.status === "False", "the end")
   t.deepEqual(facts()?.conditions, { "troupe.dev/AddressAssigned": kept, [type]: healed })
 
   // Conditions that a set omits are kept, and unchanged ones are not written.
   const version = find()?.metadata.resourceVersion
   const { rounds, writes } = api.writeCounts()["services/status"]
-  api.desiredServiceConditions(desired({}))
-  api.desiredServiceConditions(desired({ "default/web": [uid, healed] }))
+  api.setDesiredServiceConditions(desired({}))
+  api.setDesiredServiceConditions(desired({ "default/web": [uid, healed] }))
   await until(() => api.writeCounts()["services/status"].rounds > rounds, "a reconcile")
   t.is(api.writeCounts()["services/status"].writes, writes)
   t.is(find()?.metadata.resourceVersion, version)
@@ -92,7 +92,7 @@ test("a deleted or recreated Service is not written", async (t) => {
   server.objects.delete("v1", "Service", "web", "default")
   make()
   await until(() => facts()?.uid !== uid && facts() !== undefined, "the new one")
-  api.desiredServiceConditions(desired({ "default/web": [uid, split], "default/none": ["uid-none", split] }))
+  api.setDesiredServiceConditions(desired({ "default/web": [uid, split], "default/none": ["uid-none", split] }))
   const counts = () => api.writeCounts()["services/status"]
   await until(() => counts().rounds >= 2 && counts().active === 0, "a reconcile")
   t.like(counts(), { writes: 0, retries: 0, delayed: 0 })

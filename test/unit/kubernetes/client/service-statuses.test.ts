@@ -26,7 +26,7 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("speaker-1")
   const { api } = await client("speaker-1")
-  api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1", "eth0"], "shop/all": [] }))
+  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1", "eth0"], "shop/all": [] }))
   await until(() => show(server) === "shop/all@node-1 ; shop/web@node-1 eth0,eth1", "both")
   const web = custom(server, "ServiceL2Status").find((object) => describe(object).startsWith("shop/web"))
   t.regex(web?.metadata.name ?? "", /^l2-/)
@@ -40,14 +40,14 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
   ])
 
   await until(() => api.writeCounts().servicel2statuses.writes === 2, "two rounds that wrote")
-  api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth0", "eth1"], "shop/all": [] }))
-  api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1"], "shop/all": [] }))
+  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth0", "eth1"], "shop/all": [] }))
+  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1"], "shop/all": [] }))
   await until(() => show(server) === "shop/all@node-1 ; shop/web@node-1 eth1", "changed")
   t.is(
     custom(server, "ServiceL2Status").find((object) => describe(object).startsWith("shop/web"))?.metadata.uid,
     web?.metadata.uid,
   )
-  api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/all": [] }))
+  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/all": [] }))
   await until(() => show(server) === "shop/all@node-1 ", "given up")
   const idle = () => {
     const { depth, delayed, active } = api.writeCounts().servicel2statuses
@@ -60,14 +60,14 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
 test("layer 2: only the new announcer deletes the previous announcer's object", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [one, two] = [(await client()).api, (await client()).api]
-  one.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/db": [] }))
+  one.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/db": [] }))
   await until(() => show(server) === "shop/db@node-1 ; shop/web@node-1 ", "the first holder")
-  two.desiredServiceStatuses(desired("layer2", "node-2", {}))
-  two.desiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
+  two.setDesiredServiceStatuses(desired("layer2", "node-2", {}))
+  two.setDesiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
   one.clearDesiredState()
   await until(() => summarize(server).includes("shop/web@node-2 "), "the second holder")
   await until(() => show(server) === "shop/db@node-1 ; shop/web@node-2 ", "the first one's leftover gone")
-  one.desiredServiceStatuses(desired("layer2", "node-1", {}))
+  one.setDesiredServiceStatuses(desired("layer2", "node-1", {}))
   await until(() => show(server) === "shop/web@node-2 ", "own leftovers removed, the other's kept")
   t.pass()
 })
@@ -76,11 +76,11 @@ test("BGP: each node writes its own object, and none without peers", async (t) =
   const { server, client } = await embeddedCluster(t)
   const [one, two] = [(await client()).api, (await client()).api]
   const show = () => summarize(server, "ServiceBGPStatus").join("; ")
-  one.desiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor-b", "tor-a"] }))
-  two.desiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor-a"], "shop/db": [] }))
+  one.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor-b", "tor-a"] }))
+  two.setDesiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor-a"], "shop/db": [] }))
   await until(() => show() === "shop/web@node-1 tor-a,tor-b; shop/web@node-2 tor-a", "both nodes")
   t.regex(custom(server, "ServiceBGPStatus")[0]?.metadata.name ?? "", /^bgp-/)
-  one.desiredServiceStatuses(desired("bgp", "node-1", { "shop/web": [] }))
+  one.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": [] }))
   await until(() => show() === "shop/web@node-2 tor-a", "the first one's gone")
   t.pass()
 })
@@ -89,7 +89,7 @@ test("deleted or edited objects are restored, and unlabelled ones are ignored", 
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("speaker-1")
   const { api } = await client("speaker-1")
-  api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth0"] }))
+  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth0"] }))
   const right = "shop/web@node-1 eth0"
   await until(() => show(server) === right, "written")
   const first = () => custom(server, "ServiceL2Status")[0]
@@ -135,7 +135,7 @@ test("an object with the wrong node is recreated, because the field is immutable
     status: { node: "node-9", serviceName: "web", serviceNamespace: "shop" },
   })
   const { api } = await client()
-  api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
+  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
   await until(() => show(server) === "shop/web@node-1 ", "recreated")
   t.pass()
 })
@@ -145,13 +145,13 @@ test("a restarted speaker adopts existing objects and deletes stale ones", async
   pod("speaker-1")
   const next = pod("speaker-2")
   const { api: before } = await client("speaker-1")
-  before.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/old": [] }))
+  before.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/old": [] }))
   await until(() => summarize(server).length === 2 && !show(server).includes("undefined"), "the predecessor's")
   const uids = () => custom(server, "ServiceL2Status").map(({ metadata }) => metadata.uid)
   const known = uids()
   await before.stop()
   const { api } = await client("speaker-2")
-  api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
+  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
   await until(() => show(server) === "shop/web@node-1 ", "adopted")
   t.true(known.includes(uids()[0]))
   const owners = () => asArray(getObjectAt(custom(server, "ServiceL2Status")[0], "metadata")["ownerReferences"])
@@ -170,7 +170,7 @@ test("200 Services converge despite failed requests, broken watches and foreign 
         .map((i) => [`shop/s${i}`, i % 3 === round % 3 ? ["eth0"] : []]),
     )
   for (let round = 0; round < 6; round++) {
-    api.desiredServiceStatuses(desired("layer2", "node-1", all(round)))
+    api.setDesiredServiceStatuses(desired("layer2", "node-1", all(round)))
     server.closeWatches()
     if (round % 2 === 0) server.compact()
     await new Promise((resolve) => setTimeout(resolve, 30))
@@ -194,31 +194,31 @@ test("200 Services converge despite failed requests, broken watches and foreign 
 test("two nodes that both consider themselves the announcer do not flood the API server", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [one, two] = [(await client()).api, (await client()).api]
-  one.desiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
-  two.desiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
+  one.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
+  two.setDesiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
   const writes = () => one.writeCounts().servicel2statuses.writes + two.writeCounts().servicel2statuses.writes
   await until(() => one.writeCounts().servicel2statuses.writes >= 12, "a dispute")
   // Without backoff there would be hundreds of writes a second. The delays here are a twentieth of the real ones.
   const before = writes()
   await new Promise((resolve) => setTimeout(resolve, 1000))
   t.true(writes() - before < 60, `${writes() - before} writes in a second`)
-  two.desiredServiceStatuses(desired("layer2", "node-2", {}))
+  two.setDesiredServiceStatuses(desired("layer2", "node-2", {}))
   await until(() => show(server) === "shop/web@node-1 ", "the dispute over")
 })
 
 test("without the watch nothing is written twice, and deletions are found by direct reads", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
-  api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [] }))
+  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [] }))
   await until(() => show(server) === "shop/first@node-1 ", "the first one, so the list was read")
   server.chaos.applies = (method, path) => method === "GET" && path.endsWith("/servicel2statuses")
   server.chaos.errorRate = 1
   server.closeWatches()
-  api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [], "shop/web": ["eth0"] }))
+  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [], "shop/web": ["eth0"] }))
   const both = "shop/first@node-1 ; shop/web@node-1 eth0"
   await until(() => show(server) === both, "written")
   for (const list of [["eth1"], ["eth2"], ["eth0"]])
-    api.desiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [], "shop/web": list }))
+    api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [], "shop/web": list }))
   await until(() => api.writeCounts().servicel2statuses.active === 0 && show(server) === both, "as it was")
   const web = custom(server, "ServiceL2Status").find((object) => describe(object).startsWith("shop/web"))
   server.objects.delete("metallb.io/v1beta1", "ServiceL2Status", web?.metadata.name ?? "", ours)
@@ -235,15 +235,15 @@ test("reading the own Pod is retried on server errors, and skipped if the Pod do
   server.chaos.applies = (_, path) => path.endsWith("/pods/speaker-1")
   server.chaos.errorRate = 1
   const { api } = await client("speaker-1")
-  api.desiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor"] }))
+  api.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor"] }))
   await until(() => api.writeCounts().servicebgpstatuses.retries >= 3, "repeated retries")
   t.deepEqual(custom(server, "ServiceBGPStatus"), [])
   server.chaos.errorRate = 0
   await until(() => show(server, "ServiceBGPStatus") === "shop/web@node-1 tor", "written")
   t.is(asArray(getObjectAt(custom(server, "ServiceBGPStatus")[0], "metadata")["ownerReferences"]).length, 1)
 
-  const { api: withoutPod } = await client("nobody")
-  withoutPod.desiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor"], "shop/db": ["tor"] }))
+  const { api: withoutPod } = await client("missing")
+  withoutPod.setDesiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor"], "shop/db": ["tor"] }))
   await until(() => custom(server, "ServiceBGPStatus").length === 3, "written without an owner")
-  t.is(log.lines.filter((line) => line.includes("there is no Pod metallb-system/nobody")).length, 1)
+  t.is(log.lines.filter((line) => line.includes("there is no Pod metallb-system/missing")).length, 1)
 })

@@ -40,7 +40,7 @@ test("each session has one object with its owner and state, which is deleted wit
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("speaker-1")
   const { api } = await client("speaker-1")
-  api.desiredSessionStates(desired("node-1", { router: down, "ha.pair": { ...down, vrf: "red" } }))
+  api.setDesiredSessionStates(desired("node-1", { router: down, "ha.pair": { ...down, vrf: "red" } }))
   await until(() => /^node-1\.ha\.pair-[0-9a-f]{10} Active; node-1\.router Active$/.test(summarize(server)), "both")
   const find = () => objects(server).find(({ metadata }) => metadata.name === "node-1.router")
   t.deepEqual(find()?.metadata.labels, { "troupe.dev/node": "node-1", "troupe.dev/peer": "router" })
@@ -57,7 +57,7 @@ test("each session has one object with its owner and state, which is deleted wit
   })
 
   const { uid } = find()?.metadata ?? {}
-  api.desiredSessionStates(desired("node-1", { router: up }))
+  api.setDesiredSessionStates(desired("node-1", { router: up }))
   await until(() => summarize(server) === "node-1.router Established", "the other one gone, this one up")
   t.is(find()?.metadata.uid, uid)
   t.deepEqual(find()?.["status"], {
@@ -73,8 +73,8 @@ test("each session has one object with its owner and state, which is deleted wit
 test("an edited or deleted object is restored, and those of other nodes are ignored", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [one, two] = [(await client()).api, (await client()).api]
-  one.desiredSessionStates(desired("node-1", { router: up }))
-  two.desiredSessionStates(desired("node-2", { router: down }))
+  one.setDesiredSessionStates(desired("node-1", { router: up }))
+  two.setDesiredSessionStates(desired("node-2", { router: down }))
   const both = "node-1.router Established; node-2.router Active"
   await until(() => summarize(server) === both, "both")
   const at = `/apis/${group}/namespaces/${ours}/bgpsessionstates/node-1.router`
@@ -83,7 +83,7 @@ test("an edited or deleted object is restored, and those of other nodes are igno
   const { uid } = objects(server)[0]?.metadata ?? {}
   server.objects.delete(group, kind, "node-1.router", ours)
   await until(() => summarize(server) === both && objects(server)[0]?.metadata.uid !== uid, "there again")
-  one.desiredSessionStates(desired("node-1", {}))
+  one.setDesiredSessionStates(desired("node-1", {}))
   await until(() => summarize(server) === "node-2.router Active", "only its own gone")
   t.pass()
 })
@@ -101,7 +101,7 @@ test("stale objects of removed peers are deleted after a restart", async (t) => 
     spec: {},
   })
   const { api } = await client()
-  api.desiredSessionStates(desired("node-1", { router: up }))
+  api.setDesiredSessionStates(desired("node-1", { router: up }))
   await until(() => summarize(server) === "node-1.router Established", "the new one alone")
   t.pass()
 })
@@ -122,7 +122,7 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
     await server.close()
   })
   const warnings = () => log.lines.filter((line) => line.includes("the cluster has no CRD for BGPSessionState"))
-  api.desiredSessionStates(desired("node-1", { router: down }))
+  api.setDesiredSessionStates(desired("node-1", { router: down }))
   await until(() => warnings().length > 0, "it is logged")
   await until(() => api.writeCounts().bgpsessionstates.rounds >= 3, "repeated reconciles")
   t.is(warnings().length, 1)

@@ -193,7 +193,7 @@ test("if the watch overtakes a write's response, the next write uses the watched
   t.is((await api.writeServiceStatus(wanted())).kind, "written")
   const condition = { status: "True", reason: "GossipSplit", message: "two have it" } as const
   const about = { uid: "uid-web", condition }
-  api.desiredServiceConditions({ type: "troupe.dev/SplitBrain", services: new Map([["shop/web", about]]) })
+  api.setDesiredServiceConditions({ type: "troupe.dev/SplitBrain", services: new Map([["shop/web", about]]) })
   await until(() => fake.requests.filter(isPut).length === 2, "the condition is written")
   const { metadata } = JSON.parse(fake.requests.findLast(isPut)?.body ?? "{}") as { metadata: object }
   t.like(metadata, { resourceVersion: facts()?.resourceVersion, annotations: { more: "yes" } })

@@ -12,7 +12,7 @@ async function start(t: ExecutionContext) {
   const answering = createWebhooks({ cluster, namespace: ours, log })
   const post = async (path: string, body: unknown, contentType = "application/json"): Promise<WebhookResponse> => {
     const text = typeof body === "string" ? body : JSON.stringify(body)
-    const answer = await answering.answer({ method: "POST", path, contentType, body: text })
+    const answer = await answering.handle({ method: "POST", path, contentType, body: text })
     if (answer === undefined) throw new Error(`no handler at ${path}`)
     return answer
   }
@@ -104,7 +104,7 @@ test("without the API server everything is denied, and the message names the fai
   const judge = async (kind: string, list: string, spec: object, version?: string) => {
     fake.intercept(({ url }) => url.pathname.endsWith(`/${list}`), status(403, "Forbidden", `no ${list} for you`))
     const body = JSON.stringify(admissionReview("CREATE", object(kind, "x", spec, version)))
-    const answer = await answering.answer({
+    const answer = await answering.handle({
       method: "POST",
       path: pathOf(kind),
       contentType: "application/json",
@@ -176,9 +176,9 @@ test("a malformed request gets a 400 with the reason", async (t) => {
     t.regex(status?.message ?? "", pattern, what)
   }
   t.is((await post(path, good, "text/plain")).status, 400)
-  t.is((await answering.answer({ method: "GET", path, contentType: "", body: "" }))?.status, 405)
+  t.is((await answering.handle({ method: "GET", path, contentType: "", body: "" }))?.status, 405)
   t.is(
-    await answering.answer({ method: "POST", path: "/other", contentType: "application/json", body: "{}" }),
+    await answering.handle({ method: "POST", path: "/other", contentType: "application/json", body: "{}" }),
     undefined,
   )
   const bad = answering.counts().find((count) => count.path === path && count.outcome === "bad-request")
@@ -267,7 +267,7 @@ test("arbitrary requests get a response and never throw", async (t) => {
   )
   await fc.assert(
     fc.asyncProperty(fc.constantFrom(...paths), bodies, async (path, body) => {
-      const answer = await answering.answer({ method: "POST", path, contentType: "application/json", body })
+      const answer = await answering.handle({ method: "POST", path, contentType: "application/json", body })
       t.true(answer !== undefined && [200, 400].includes(answer.status))
     }),
     { numRuns: 300 },
@@ -278,7 +278,7 @@ test("arbitrary requests get a response and never throw", async (t) => {
   )
   const deep = `${"[".repeat(200_000)}${"]".repeat(200_000)}`
   const nested = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","request":{"uid":"u","desiredAPIVersion":"metallb.io/v1beta1","objects":[{"apiVersion":"metallb.io/v1beta2","kind":"BGPPeer","spec":{},"metadata":${deep}}]}}`
-  const answer = await answering.answer({
+  const answer = await answering.handle({
     method: "POST",
     path: "/convert",
     contentType: "application/json",

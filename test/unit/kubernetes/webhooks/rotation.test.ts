@@ -66,7 +66,7 @@ test("a first start creates the Secret and a serving certificate, and puts the C
     Array.from({ length: 3 }, () => data("ca.crt")),
   )
   t.is(served[0]?.cert, data("tls.crt"))
-  t.true(served[0]?.key.holds(data("tls.key")))
+  t.true(served[0]?.key.equals(data("tls.key")))
   const [ca, cert] = [new X509Certificate(data("ca.crt")), new X509Certificate(data("tls.crt"))]
   t.true(cert.verify(ca.publicKey))
   t.is(cert.checkHost(dnsName), dnsName)
