@@ -29,6 +29,7 @@ export type BgpBackend =
  * @throws {UserError} with MetalLB's message if they are invalid.
  */
 export function selectBgpBackend(type = "native", flags: FlagValues, ownNamespace: string): BgpBackend {
+  // An invalid value is an error with every backend.
   debounceMs(flags)
   const named = flags.text("frrk8s-namespace")
   const passthrough = flags.boolean("frrk8s-secret-passthrough")

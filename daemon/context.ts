@@ -51,14 +51,14 @@ const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
  * @throws {UserError} if a flag is invalid.
  */
 export function initializeDaemon(
-  { role, description, flags: known, healthHost }: DaemonDefinition,
+  { role, description, flags: definitions, healthHost }: DaemonDefinition,
   args: readonly string[],
 ): DaemonContext | undefined {
   if (args.some((arg) => /^--?(h|help)$/.test(arg))) {
-    console.log(`troupe ${role}: ${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(known)}`)
+    console.log(`troupe ${role}: ${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(definitions)}`)
     return undefined
   }
-  const parsed = parseFlags(known, args, process.env)
+  const parsed = parseFlags(definitions, args, process.env)
   if (!parsed.ok) throw new UserError(`${role}: ${parsed.error} (troupe ${role} --help lists the flags)`)
   const flags = parsed.value
   const logLevel = flags.text("log-level")
@@ -92,8 +92,7 @@ function openHealthPort(
 
 function tlsOf(flags: FlagValues, log: Log): TlsSettings {
   const names = ["tls-cipher-suites", "tls-curve-preferences", "tls-min-version"] as const
-  const [suites, curves, version] = names.map((name) => flags.text(name))
-  const settings = parseTlsSettings(suites ?? "", curves ?? "", version ?? "")
+  const settings = parseTlsSettings(flags.text(names[0]), flags.text(names[1]), flags.text(names[2]))
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
   log.info("TLS of /metrics and webhooks", {
     op: "startup",

@@ -11,7 +11,6 @@ import { createAccessCheck } from "../kubernetes/client/access.ts"
 import { ChartResourceWatcher } from "../kubernetes/client/chart-resources.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
-import { loadCluster } from "../kubernetes/client/load.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
@@ -29,7 +28,7 @@ import { ensureGossipKey } from "./gossip-key.ts"
 import { exportDeadNodeMetrics, readDeadNodeOptions } from "./dead-nodes.ts"
 import { restrictToLeader, createLeadership } from "./leadership.ts"
 import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
-import { runUntilStopped } from "./run.ts"
+import { runUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse } from "./http/serve.ts"
 import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
@@ -37,13 +36,14 @@ import { parseDurationMs } from "../common/duration.ts"
 import { probeConfigMap } from "../config/address-probes.ts"
 import { retentionConfigMap } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
+import { queryActor } from "./query-actor.ts"
+import type { ActorRef } from "../supervision/reference.ts"
 
 /**
  * The interval between health checks of the API connection. It is short, because reports of a dead node arrive through
  * the API server, which may have run on that node.
  */
 const apiHealthCheckMs = 500
-const replyTimeoutMs = 2_000
 /** The timeout for stepping down. It is longer than pending writes can take. */
 const standByWithinMs = 20_000
 
@@ -56,11 +56,9 @@ export async function runController(context: DaemonContext): Promise<number> {
   const mode = readWebhookMode(flags)
   const deadNodes = readDeadNodeOptions(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
-  const kubeconfig = flags.text("kubeconfig")
-  const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
-  if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
-  const gossipKey = ensureGossipKey(cluster.value, context)
-  const api = createClusterApi(cluster.value, { namespace, podName: flags.text("pod-name"), log })
+  const cluster = await connectToCluster(context)
+  const gossipKey = ensureGossipKey(cluster, context)
+  const api = createClusterApi(cluster, { namespace, podName: flags.text("pod-name"), log })
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startSystem({
     name: "controller",
@@ -72,30 +70,31 @@ export async function runController(context: DaemonContext): Promise<number> {
     component: "controller",
     name: flags.text("pod-name") || "controller",
   })
-  const loadBalancerClass = flags.text("lb-class")
   const isAllocator = mode !== "onlywebhook"
-  const lead = createLeadership(cluster.value, context)
+  const lead = createLeadership(cluster, context)
   let synced = false
   if (isAllocator) {
     // A standby keeps its cache warm, so that it can take over quickly.
     api.watch({ services: true, configuration: true }, { synced: () => (synced = true) })
     const isLeader = () => lead.role() === "leader"
     system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
-    const config = {
-      api: restrictToLeader(api, lead.leading),
-      namespace,
-      isLeader,
-      ...(history.ref && { history: history.ref }),
-    }
     const retention = {
       durationMs: retentionMs,
-      store: openConfigMapStore(cluster.value, namespace, retentionConfigMap, log),
+      store: openConfigMapStore(cluster, namespace, retentionConfigMap, log),
     }
-    const probeStore = openConfigMapStore(cluster.value, namespace, probeConfigMap, log)
+    const probeStore = openConfigMapStore(cluster, namespace, probeConfigMap, log)
     const controller = system.spawn({
       id: "controller",
       actor: controllerActor,
-      config: omitUndefined({ ...config, retention, probeStore, loadBalancerClass: loadBalancerClass || undefined }),
+      config: omitUndefined({
+        api: restrictToLeader(api, lead.leading),
+        namespace,
+        isLeader,
+        history: history.ref,
+        retention,
+        probeStore,
+        loadBalancerClass: flags.text("lb-class") || undefined,
+      }),
     })
     const beginWork = async () => {
       // The previous leader may have assigned addresses that the watch has not delivered yet.
@@ -115,13 +114,13 @@ export async function runController(context: DaemonContext): Promise<number> {
   }
   // A webhook-only controller reports no condition, but maintains the ConfigurationState.
   if (!isAllocator) api.keepConfigurationState()
-  const webhooks = startWebhooks(mode, cluster.value, context)
+  const webhooks = startWebhooks(mode, cluster, context)
   const secretName = flags.text("resources-secret")
   const chartResources =
     secretName === ""
       ? undefined
       : new ChartResourceWatcher({
-          cluster: cluster.value,
+          cluster,
           namespace,
           secretName,
           isLeader: lead.leading,
@@ -130,34 +129,21 @@ export async function runController(context: DaemonContext): Promise<number> {
         })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const writer = createActorRef<StatusWriterMessage>("/controller/writer")
-  const allocatorMetrics = async () => {
-    if (!isAllocator) return undefined
-    const reply = await system.ask<AllocatorMessage, AllocatorMetrics>(
-      allocator,
-      (replyTo) => ({ kind: "metrics", replyTo }),
-      replyTimeoutMs,
-    )
-    return reply.ok ? reply.value : undefined
-  }
+  const requestMetrics = <Reply>(replyTo: ActorRef<Reply>) => ({ kind: "metrics", replyTo }) as const
+  const readAllocatorMetrics = async () =>
+    isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
   const readLeaderMetrics = async (): Promise<ActiveControllerMetrics | undefined> => {
-    const own = await allocatorMetrics()
-    if (own === undefined) return undefined
-    const reply = await system.ask<StatusWriterMessage, StatusWriterMetrics>(
-      writer,
-      (replyTo) => ({ kind: "metrics", replyTo }),
-      replyTimeoutMs,
-    )
-    return reply.ok ? { allocator: own, writer: reply.value } : undefined
+    const ofAllocator = await readAllocatorMetrics()
+    const ofWriter = ofAllocator && (await queryActor(system, writer, requestMetrics<StatusWriterMetrics>))
+    return ofAllocator && ofWriter && { allocator: ofAllocator, writer: ofWriter }
   }
-  const readDeadNodes = async (node?: string): Promise<DeadNodesStatus | undefined> => {
+  const readDeadNodes = async (node?: string) => {
     if (!isAllocator) return undefined
-    const reply = await system.ask<DeadNodesCommand, DeadNodesStatus>(
-      createActorRef("/dead-nodes"),
-      (replyTo) => omitUndefined({ kind: "status", replyTo, node }),
-      replyTimeoutMs,
+    return queryActor<DeadNodesCommand, DeadNodesStatus>(system, createActorRef("/dead-nodes"), (replyTo) =>
+      omitUndefined({ kind: "status", replyTo, node }),
     )
-    return reply.ok ? reply.value : undefined
   }
+
   let ready = false
   try {
     return await runUntilStopped({
@@ -165,7 +151,8 @@ export async function runController(context: DaemonContext): Promise<number> {
       system,
       notReady: async () => {
         // A standby that takes over stays ready, so that it keeps serving webhooks.
-        ready ||= !isAllocator || (lead.role() === "standby" ? synced : ((await allocatorMetrics())?.isReady ?? false))
+        ready ||=
+          !isAllocator || (lead.role() === "standby" ? synced : ((await readAllocatorMetrics())?.isReady ?? false))
         if (ready) return lead.notReady()
         return synced
           ? "the initial sync of Services is not complete"
@@ -174,7 +161,7 @@ export async function runController(context: DaemonContext): Promise<number> {
       readyText: () => (isAllocator && lead.role() === "standby" ? "standby" : "ok"),
       metrics: () =>
         scrape(async (to) => {
-          exportCommonMetrics(to, system, cluster.value)
+          exportCommonMetrics(to, system, cluster)
           context.ports.metrics(to)
           await history.metrics(to)
           const leaderState = await readLeaderMetrics()
@@ -192,7 +179,7 @@ export async function runController(context: DaemonContext): Promise<number> {
           exportDeadNodeMetrics(to, await readDeadNodes())
           webhooks?.metrics(to)
         }),
-      access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
+      access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
       handlers: [
         async ({ path, query }) =>
           path === "/debug/dead-nodes"
@@ -212,7 +199,7 @@ export async function runController(context: DaemonContext): Promise<number> {
     await lead.stop()
     await webhooks?.stop()
     await api.stop()
-    await cluster.value.close()
+    await cluster.close()
   }
 }
 

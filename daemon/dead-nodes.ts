@@ -3,7 +3,7 @@ import type { DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
-import type { MetricsExporter } from "./metrics/exporter.ts"
+import { type MetricsExporter, toSingleSample } from "./metrics/exporter.ts"
 
 /**
  * Parses the `--dead-node-*` flags.
@@ -24,7 +24,17 @@ export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "s
 export function exportDeadNodeMetrics(to: MetricsExporter, status: DeadNodesStatus | undefined): void {
   if (status === undefined) return
   const dead = status.nodes.filter(({ dead }) => dead).length
-  to.gauge("troupe_dead_nodes", "Nodes currently declared dead, based on reports from other speakers", [], [[[], dead]])
-  to.counter("troupe_node_deaths_total", "Nodes that were declared dead", [], [[[], status.deaths]])
-  to.counter("troupe_node_returns_total", "Nodes that were declared dead and recovered", [], [[[], status.returns]])
+  to.gauge(
+    "troupe_dead_nodes",
+    "Nodes currently declared dead, based on reports from other speakers",
+    [],
+    toSingleSample(dead),
+  )
+  to.counter("troupe_node_deaths_total", "Nodes that were declared dead", [], toSingleSample(status.deaths))
+  to.counter(
+    "troupe_node_returns_total",
+    "Nodes that were declared dead and recovered",
+    [],
+    toSingleSample(status.returns),
+  )
 }

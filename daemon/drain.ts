@@ -2,6 +2,7 @@ import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import { type HandlerResponse, type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
 export interface Drainable {
+  /** Returns undefined if the speaker does not reply in time. */
   readonly status: () => Promise<DrainStatus | undefined>
   readonly drain: (drained: boolean) => void
 }
@@ -19,11 +20,9 @@ export const createDrainHandler =
     const before = await status()
     if (before === undefined) return timeoutResponse
     if (method === "GET") return jsonResponse(before)
-    const isOnlyCandidate = before.services.filter(
-      ({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced",
-    )
-    if (method === "POST" && isOnlyCandidate.length > 0 && query.get("force") !== "true")
-      return textResponse(refusal(isOnlyCandidate), 409)
+    const stranded = before.services.filter(({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced")
+    if (method === "POST" && stranded.length > 0 && query.get("force") !== "true")
+      return textResponse(refusal(stranded), 409)
     drain(method === "POST")
     const after = await status()
     return after === undefined ? timeoutResponse : jsonResponse(after)
@@ -42,8 +41,8 @@ const timeoutResponse: HandlerResponse = textResponse("the speaker did not answe
 
 const maxListed = 5
 
-function refusal(isOnlyCandidate: DrainStatus["services"]): string {
-  const names = isOnlyCandidate.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
-  const more = isOnlyCandidate.length > maxListed ? ` and ${isOnlyCandidate.length - maxListed} more` : ""
+function refusal(stranded: DrainStatus["services"]): string {
+  const names = stranded.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
+  const more = stranded.length > maxListed ? ` and ${stranded.length - maxListed} more` : ""
   return `no other node can announce ${names.join(", ")}${more}; use --force to drain anyway`
 }

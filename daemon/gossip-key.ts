@@ -4,15 +4,11 @@ import type { DaemonContext } from "./context.ts"
 
 const retryMs = 10_000
 
-export interface GossipKey {
-  readonly stop: () => void
-}
-
 /** Creates the Secret named by `--ml-secret-name` if it is missing. Failures are logged and retried in the background. */
 export function ensureGossipKey(
   cluster: Cluster,
   { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
-): GossipKey {
+): { readonly stop: () => void } {
   const name = flags.text("ml-secret-name")
   const deployment = flags.text("deployment")
   let retry: NodeJS.Timeout | undefined

@@ -34,7 +34,6 @@ export interface GossipSecret {
 export function loadGossipSecret(
   cluster: Cluster,
   { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
-  retryAfterMs = retryMs,
 ): GossipSecret | undefined {
   const directory = flags.text("ml-secret-key-path")
   if (directory === "") return undefined
@@ -60,7 +59,7 @@ export function loadGossipSecret(
         reason,
       })
     lastLoggedError = reason
-    retry = setTimeout(() => void load(found), retryAfterMs)
+    retry = setTimeout(() => void load(found), retryMs)
   }
 
   async function readSecret(): Promise<Result<Uint8Array, string>> {

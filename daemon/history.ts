@@ -13,8 +13,8 @@ import type { MetricsExporter } from "./metrics/exporter.ts"
 import { HistoryFileWriter } from "./history-files.ts"
 import { type HandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
 import { exportHistoryMetrics } from "./metrics/components.ts"
+import { queryActor, replyTimeoutMs } from "./query-actor.ts"
 
-const replyTimeoutMs = 2_000
 const maxWaitSeconds = 20
 /** The timeout for recording the shutdown in the history. It is short because of the Pod's termination grace period. */
 const stoppingWithinMs = 200
@@ -25,6 +25,7 @@ export interface DaemonHistory {
   readonly ref?: ActorRef<HistoryCommand>
   readonly handler: HttpHandler
   readonly metrics: (to: MetricsExporter) => Promise<void>
+  /** Records the crash of an actor. */
   readonly crashed: (actor: string, reasons: string) => void
   /** Records the shutdown. Call it just before the actors stop. */
   readonly stopping: () => Promise<void>
@@ -43,9 +44,8 @@ interface Self {
 export function startHistory(
   system: System,
   { flags, log }: Pick<DaemonContext, "flags" | "log">,
-  self: Self,
+  { component, name }: Self,
 ): DaemonHistory {
-  const { component, name } = self
   const maxEntries = flags.number("history-entries")
   if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
   if (maxEntries === 0) {
@@ -58,28 +58,20 @@ export function startHistory(
     directory === ""
       ? undefined
       : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * historyEntryBudgetChars, log)
-  const config = omitUndefined<HistoryConfig>({
-    maxEntries,
-    files,
-  })
+  const config = omitUndefined<HistoryConfig>({ maxEntries, files })
   system.spawn({ id: "history", actor: historyActor, config, mailbox: historyMailbox })
   // Recorded here, because the actor can restart within one process.
   const started = { atMs: Date.now(), type: "started", version: pkg.version } as const
   system.send(historyRef, { kind: "entry", entry: started })
 
-  async function respond(query: URLSearchParams): Promise<HandlerResponse> {
-    const parsed = parseQuery(query, name)
+  async function respond(parameters: URLSearchParams): Promise<HandlerResponse> {
+    const parsed = parseQuery(parameters, name)
     if (typeof parsed === "string") return textResponse(parsed, 400)
-    const { waitMs, ...historyQuery } = parsed
-    const make = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({
-      kind: "read",
-      query: historyQuery,
-      waitMs,
-      replyTo,
-    })
-    const page = await system.ask<HistoryCommand, HistoryPage>(historyRef, make, waitMs + replyTimeoutMs)
-    if (!page.ok) return textResponse("the history did not answer in time", 503)
-    const { lines, ...rest } = page.value
+    const { waitMs, ...query } = parsed
+    const createRequest = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({ kind: "read", query, waitMs, replyTo })
+    const page = await queryActor(system, historyRef, createRequest, waitMs + replyTimeoutMs)
+    if (page === undefined) return textResponse("the history did not answer in time", 503)
+    const { lines, ...rest } = page
     const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: subnets(), ...rest })
     // The lines are already JSON, so they are not parsed again.
     return { status: 200, type: "application/json", body: `${header.slice(0, -1)},"entries":[${lines.join(",")}]}\n` }
@@ -90,9 +82,8 @@ export function startHistory(
     handler: ({ path, query }) => (path === "/debug/history" ? respond(query) : undefined),
     async metrics(to) {
       const make = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
-      const counts = await system.ask<HistoryCommand, HistoryMetrics>(historyRef, make, replyTimeoutMs)
-      if (!counts.ok) return
-      exportHistoryMetrics(to, counts.value)
+      const counts = await queryActor(system, historyRef, make)
+      if (counts !== undefined) exportHistoryMetrics(to, counts)
     },
     crashed(actor, reasons) {
       const entry = { atMs: Date.now(), type: "actor-crashed", actor, reasons } as const
@@ -100,7 +91,7 @@ export function startHistory(
     },
     async stopping() {
       const make = (replyTo: ActorRef<"written">): HistoryCommand => ({ kind: "stopping", atMs: Date.now(), replyTo })
-      await system.ask<HistoryCommand, "written">(historyRef, make, stoppingWithinMs)
+      await queryActor(system, historyRef, make, stoppingWithinMs)
     },
   }
 }
@@ -123,9 +114,9 @@ function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { rea
     return "after must be the `next` cursor of a previous response"
   const waitSeconds = Number(wait ?? 0)
   if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait must be 0 to ${maxWaitSeconds} seconds`
-  const header = query.getAll("subject")
+  const subjects = query.getAll("subject")
   return omitUndefined({
-    subjects: header.includes(self) ? [] : header,
+    subjects: subjects.includes(self) ? [] : subjects,
     facts: query.get("facts") === "true",
     waitMs: waitSeconds * 1000,
     sinceMs: since !== undefined ? Number(since) : undefined,

@@ -12,9 +12,10 @@ import type { DaemonContext } from "./context.ts"
 
 const leaseName = "troupe-controller"
 const accessRetryMs = 2_000
-/** Maximum interval between checks whether the Lease is allowed now. */
+/** The maximum interval between checks of the right to the Lease, while it is denied. */
 const maxAccessRetryMs = 60_000
 
+/** A controller's part in the leader election. */
 export interface Leadership {
   readonly role: () => "leader" | "standby"
   /** Returns the Lease's name, or undefined without leader election. */
@@ -42,7 +43,7 @@ interface LeadershipHandlers {
 export function createLeadership(
   cluster: Cluster,
   { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
-) {
+): Leadership {
   const electing = flags.boolean("leader-elect")
   const leaseDurationMs = durationOf(flags.text("leader-elect-lease-duration"))
   const identity = `${flags.text("pod-name") || os.hostname()}_${randomBytes(4).toString("hex")}`
@@ -118,7 +119,7 @@ export function createLeadership(
       if (isStandalone) await endWork()
       await election?.stop()
     },
-  } satisfies Leadership
+  }
 }
 
 /** Wraps the API so that the controller's writes are dropped unless it is the leader. */
@@ -167,7 +168,7 @@ async function checkLeaseAccess(cluster: Cluster, namespace: string, signal: Abo
 }
 
 /**
- * Waits until the Lease is allowed, and returns false if aborted. A starting API server denies everything briefly.
+ * Waits until RBAC grants the Lease, and returns false if aborted. A starting API server denies everything briefly.
  * Without this check, two controllers could stay active and assign an address twice.
  */
 async function waitForLeaseAccess(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {

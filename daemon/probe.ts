@@ -2,8 +2,9 @@ import type { ProbeReply } from "../actors/probe/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ProbeTargets, ProbeName } from "../diagnosis/observations.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
-import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
+import { type HttpHandler, jsonResponse, textResponse, type HandlerResponse } from "./http/serve.ts"
 import { exportProbeMetrics } from "./metrics/components.ts"
+import { RateWindow } from "../common/rate-window.ts"
 
 type RunProbes = (
   service: string,
@@ -38,8 +39,7 @@ export class ProbeEndpoint {
   readonly #runProbes: RunProbes
   readonly #nowMs: () => number
   readonly #counts = new Map<Outcome, number>()
-  /** Times of the recently admitted requests, oldest first. */
-  #admittedMs: readonly number[] = []
+  readonly #admitted = new RateWindow()
 
   constructor(runProbes: RunProbes, nowMs: () => number = () => performance.now()) {
     this.#runProbes = runProbes
@@ -60,7 +60,7 @@ export class ProbeEndpoint {
         `Unknown probe ${JSON.stringify(unknown)}. Available: ${probeNames.join(", ")}.`,
       )
     }
-    if (!this.#admit()) {
+    if (!this.#admitted.tryAdd(this.#nowMs(), maxPerSecond)) {
       return this.#refuse("too-many", 429, `this speaker accepts ${maxPerSecond} probe requests a second; try again`)
     }
     const targets: ProbeTargets = omitUndefined({
@@ -84,15 +84,7 @@ export class ProbeEndpoint {
     )
   }
 
-  #admit(): boolean {
-    const nowMs = this.#nowMs()
-    const recent = this.#admittedMs.filter((atMs) => nowMs - atMs < 1_000)
-    const isAdmitted = recent.length < maxPerSecond
-    this.#admittedMs = isAdmitted ? [...recent, nowMs] : recent
-    return isAdmitted
-  }
-
-  #refuse(outcome: Outcome, status: number, message: string): ReturnType<typeof textResponse> {
+  #refuse(outcome: Outcome, status: number, message: string): HandlerResponse {
     this.#count(outcome)
     return textResponse(message, status)
   }

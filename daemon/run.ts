@@ -10,10 +10,25 @@ import { createMetricsHandler, openMetricsPort } from "./http/metrics-port.ts"
 import { parseProfilingAddress, startProfiling } from "./http/profiling.ts"
 import { type HttpHandler, serveHttp } from "./http/serve.ts"
 import type { ShutdownCause } from "./signals.ts"
+import type { Cluster } from "../kubernetes/client/cluster.ts"
+import { loadCluster } from "../kubernetes/client/load.ts"
 
+/**
+ * Creates the Kubernetes client from `--kubeconfig`.
+ * @throws {UserError} if the kubeconfig is invalid.
+ */
+export async function connectToCluster({ flags }: DaemonContext): Promise<Cluster> {
+  const kubeconfig = flags.text("kubeconfig")
+  const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
+  if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
+  return cluster.value
+}
+
+/** The parts in which the controller and the speaker differ. */
 export interface DaemonRunOptions {
   readonly context: DaemonContext
   readonly system: System
+  /** Returns the reason why `/readyz` fails, or undefined if the daemon is ready. */
   readonly notReady: () => string | undefined | Promise<string | undefined>
   /** The body of a successful `/readyz`. Default `ok`. */
   readonly readyText?: () => string

@@ -12,11 +12,10 @@ import { createDescriptorTable } from "../io/descriptors.ts"
 import { disableParallelGc } from "../io/priority.ts"
 import { createAccessCheck } from "../kubernetes/client/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
-import { loadCluster } from "../kubernetes/client/load.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import { createActorRef, startSystem, type System } from "../supervision/system.ts"
+import { createActorRef, startSystem } from "../supervision/system.ts"
 import type { FrrHost } from "../config/frr-host.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
 import { UserError } from "../common/user-error.ts"
@@ -31,18 +30,17 @@ import { createStepDownCounter, readStepDowns } from "./threads/real-time.ts"
 import { getThreadModule } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
-import { type BgpBackend, selectBgpBackend, connectFrrSidecar, createFrrEntry } from "./bgp-backend.ts"
+import { selectBgpBackend, connectFrrSidecar, createFrrEntry } from "./bgp-backend.ts"
 import { checkMemoryLimit } from "./memory-limit.ts"
 import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
 import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
 import { ProbeEndpoint } from "./probe.ts"
 import { openWitness } from "./witness/open.ts"
-import { runUntilStopped } from "./run.ts"
+import { runUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse, textResponse } from "./http/serve.ts"
 import { requireDebugToken } from "./http/debug-access.ts"
 import { createCaptureHandler } from "./capture.ts"
 import { startHistory } from "./history.ts"
-import { exportGossipMetrics } from "./metrics/gossip.ts"
 import { loadGossipSecret } from "./gossip-secret.ts"
 import { readExcludedInterfaces, readMemberlistSettings } from "./speaker-files.ts"
 import { exportSpeakerMetrics, listSpeakerWorkQueues } from "./metrics/speaker.ts"
@@ -52,14 +50,14 @@ import { probeConfigMap } from "../config/address-probes.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
 import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
-import { exportRealtimeMetrics } from "./metrics/components.ts"
+import { exportRealtimeMetrics, exportGossipMetrics } from "./metrics/components.ts"
+import { queryActor } from "./query-actor.ts"
 
 /**
- * The interval between health checks of the API connection, for an API server whose node this speaker does not probe. A
- * silent node triggers a check at once.
+ * The interval between health checks of the API connection. If this speaker probes the API server's node, a failure of
+ * that node triggers a check at once.
  */
 const apiHealthCheckMs = 2_000
-const replyTimeoutMs = 2_000
 /** The timeout for a probe request. It exceeds each probe's own timeout, so that the speaker can report that one. */
 const probedWithinMs = 29_000
 
@@ -84,16 +82,14 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     log.info("not starting fast dead node detection (memberlist), need ml-bindaddr / ml-labels config")
     log.info("when memberlist is disabled, the speaker pods must run on all nodes")
   }
-  const kubeconfig = flags.text("kubeconfig")
-  const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
-  if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
+  const cluster = await connectToCluster(context)
   const witness = openWitness(flags, process.env)
   // Only the gossip thread waits for the key.
-  const secret = gossip && loadGossipSecret(cluster.value, context)
+  const secret = gossip && loadGossipSecret(cluster, context)
   const keyed = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
   const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
   const api = createClusterApi(
-    cluster.value,
+    cluster,
     omitUndefined({
       namespace,
       podName: flags.text("pod-name"),
@@ -126,7 +122,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     api,
     threads: omitUndefined({
       ...threads,
-      ...bgpThreads(backend, frr, context.logLevel),
+      ...bgpThreads(frr, context.logLevel),
       gossip: gossip && thread("gossip", keyed),
     }),
     frr: backend.kind === "native" ? undefined : { mode: backend.kind, secrets: backend.secrets },
@@ -143,27 +139,27 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   })
   const entries = context.simulation?.inlineThreads(config.threads) ?? config.threads
   system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
-  const store = openConfigMapStore(cluster.value, namespace, probeConfigMap, log)
+  const store = openConfigMapStore(cluster, namespace, probeConfigMap, log)
   const detector = context.simulation
     ? ({ kind: "inline", actor: conflictDetectorActor, config: {} } as const)
     : detectorThread(context.logLevel)
   system.spawn({ id: "address-probe", actor: addressProbeActor, config: { nodeName, api, store, detector } })
   const speaker = createActorRef<SpeakerMessage>("/speaker")
+  const querySpeaker = <Reply>(createRequest: (replyTo: ActorRef<Reply>) => SpeakerMessage, timeoutMs?: number) =>
+    queryActor(system, speaker, createRequest, timeoutMs)
   secret?.follow((keyring) => system.send(speaker, { kind: "keyring", keyring }))
   let synced = false
   let configured = false
   const status = async (query: StatusQuery = { services: "none" }) => {
-    const answer = await querySpeaker<SpeakerStatus>(system, speaker, (replyTo) => ({ kind: "status", query, replyTo }))
+    const answer = await querySpeaker<SpeakerStatus>((replyTo) => ({ kind: "status", query, replyTo }))
     synced ||= answer?.synced ?? false
     configured ||= answer?.configuration.loaded ?? false
     return answer
   }
   const frrSessions = frr && awaitFrrSessions(systemClock)
-  const drainStatus = () => querySpeaker<DrainStatus>(system, speaker, (replyTo) => ({ kind: "drain-status", replyTo }))
+  const drainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
   const probing = new ProbeEndpoint((service, probeNames, targets) =>
     querySpeaker<ProbeReply>(
-      system,
-      speaker,
       (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
       probedWithinMs,
     ),
@@ -183,15 +179,17 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
       },
       metrics: () =>
         scrape(async (to) => {
-          exportCommonMetrics(to, system, cluster.value)
+          exportCommonMetrics(to, system, cluster)
           context.ports.metrics(to)
           probing.metrics(to)
           await history.metrics(to)
-          const own = await querySpeaker<SpeakerMetrics>(system, speaker, (replyTo) => ({ kind: "metrics", replyTo }))
+          const own = await querySpeaker<SpeakerMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
           if (own) exportSpeakerMetrics(to, own)
           if (config.threads.gossip !== undefined) {
-            const make = (replyTo: ActorRef<GossipCounters>) => ({ kind: "gossip-counters", replyTo }) as const
-            exportGossipMetrics(to, await querySpeaker<GossipCounters>(system, speaker, make))
+            exportGossipMetrics(
+              to,
+              await querySpeaker<GossipCounters>((replyTo) => ({ kind: "gossip-counters", replyTo })),
+            )
           }
           exportRealtimeMetrics(
             to,
@@ -206,19 +204,15 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
           ])
           exportEventMetrics(to, api.eventCounts())
         }),
-      access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
-      guards: [requireDebugToken(cluster.value, namespace)],
+      access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
+      guards: [requireDebugToken(cluster, namespace)],
       handlers: [
         async ({ path, query }) =>
           path === "/debug/status" ? jsonResponse((await status(statusQueryOf(query))) ?? null) : undefined,
         async ({ path, query }) => {
           if (path !== "/debug/bgp/routes") return undefined
           const name = query.get("peer") ?? ""
-          const routes = await querySpeaker<RoutesReport>(system, speaker, (replyTo) => ({
-            kind: "routes",
-            name,
-            replyTo,
-          }))
+          const routes = await querySpeaker<RoutesReport>((replyTo) => ({ kind: "routes", name, replyTo }))
           return jsonResponse(routes ?? null)
         },
         createDrainStatusHandler(drainStatus),
@@ -237,11 +231,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
         }),
       ],
       async beforeStop() {
-        await system.ask<SpeakerMessage, { readonly kind: "shut-down" }>(
-          speaker,
-          (replyTo) => ({ kind: "shutdown", replyTo }),
-          replyTimeoutMs,
-        )
+        await querySpeaker<{ readonly kind: "shut-down" }>((replyTo) => ({ kind: "shutdown", replyTo }))
         await history.stopping()
       },
     })
@@ -250,7 +240,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     witness?.store.close()
     sidecar?.stop()
     await api.stop()
-    await cluster.value.close()
+    await cluster.close()
   }
 }
 
@@ -264,16 +254,6 @@ const portsOf = (flags: FlagValues, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,
   others: [gossipPort, kubeletPort],
 })
-
-async function querySpeaker<R>(
-  system: System,
-  speaker: ActorRef<SpeakerMessage>,
-  make: (replyTo: ActorRef<R>) => SpeakerMessage,
-  withinMs = replyTimeoutMs,
-): Promise<R | undefined> {
-  const reply = await system.ask(speaker, make, withinMs)
-  return reply.ok ? reply.value : undefined
-}
 
 function parseConflictPolicy(text: string): "defend" | "cease" {
   if (text === "defend" || text === "cease") return text
@@ -293,13 +273,9 @@ const detectorThread = (logLevel: LogLevel) =>
     }),
   )
 
-/** Returns the BGP and BFD threads of a backend. FRR runs BFD itself, so it needs no BFD thread. */
-function bgpThreads(
-  backend: BgpBackend,
-  frr: FrrHost | undefined,
-  logLevel: LogLevel,
-): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
-  if (backend.kind !== "native" && frr !== undefined) return { bgp: createFrrEntry(frr) }
+/** Returns the BGP and BFD threads. FRR runs BFD itself, so it needs no BFD thread. */
+function bgpThreads(frr: FrrHost | undefined, logLevel: LogLevel): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
+  if (frr !== undefined) return { bgp: createFrrEntry(frr) }
   const bgp: BgpThreadConfig = { logLevel }
   const bfd: BfdThreadConfig = { logLevel, descriptors: createDescriptorTable(), stepDowns: stepDowns.bfd }
   return { bgp: thread("bgp", bgp), bfd: thread("bfd", bfd) }
@@ -312,13 +288,12 @@ function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["t
     throw new UserError(
       `--layer2-max-packets-per-second must be 0 or at least ${minPacketsPerSecond}, not ${packetLimit}`,
     )
-  const repeatSeconds = flags.number("layer2-repeat-seconds")
   const layer2: Layer2ThreadConfig = omitUndefined({
     logLevel,
     descriptors: createDescriptorTable(),
     stepDowns: stepDowns.layer2,
     excludeInterfaces,
-    repeatSeconds: repeatSeconds === 0 ? undefined : repeatSeconds,
+    repeatSeconds: flags.number("layer2-repeat-seconds") || undefined,
     maxPacketsPerSecond: packetLimit || undefined,
     promiscuousInterfaces: interfacesOf(flags, "layer2-promiscuous", "promiscuousInterfaces"),
     allMulticastInterfaces: interfacesOf(flags, "layer2-allmulti", "allMulticastInterfaces"),

@@ -5,10 +5,10 @@ import {
   exportProbeMetrics,
   exportRealtimeMetrics,
   exportWebhookOutcomeMetrics,
+  exportGossipMetrics,
 } from "../daemon/metrics/components.ts"
 import { exportControllerMetrics, exportLeaderMetrics } from "../daemon/metrics/controller.ts"
 import type { MetricsExporter } from "../daemon/metrics/exporter.ts"
-import { exportGossipMetrics } from "../daemon/metrics/gossip.ts"
 import { exportClientMetrics, exportCommonMetrics, exportEventMetrics } from "../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../daemon/metrics/speaker.ts"
 import { instrumentWebhooks } from "../daemon/metrics/webhook.ts"

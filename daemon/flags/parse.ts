@@ -12,6 +12,17 @@ export interface Flag {
   readonly help: string
 }
 
+/** A flag whose kind follows from the type of its default. Without a default, it is an empty text. */
+export type FlagDefinition = Omit<Flag, "kind" | "default"> & { readonly default?: string | number | boolean }
+
+/** Completes each definition with its kind, and its default as text. */
+export const defineFlags = (definitions: readonly FlagDefinition[]): readonly Flag[] =>
+  definitions.map(({ default: value = "", ...flag }) => ({
+    ...flag,
+    kind: typeof value === "number" ? "number" : typeof value === "boolean" ? "boolean" : "text",
+    default: String(value),
+  }))
+
 /** Parsed flag values. Each getter throws for an undefined flag name. */
 export interface FlagValues {
   readonly text: (name: string) => string

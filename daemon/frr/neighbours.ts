@@ -34,11 +34,11 @@ export const parseFrrNeighbors = (text: string): readonly FrrNeighbour[] =>
 function parseSession(neighbour: JsonObject): FrrSession {
   const stats = getObjectAt(neighbour, "messageStats")
   const families = Object.values(getObjectAt(neighbour, "addressFamilyInfo"))
-  const bfd = asString(getObjectAt(neighbour, "peerBfdInfo")["status"]).toLowerCase()
-  const { state, bfd: path } = parseFrrSessionState(asString(neighbour["bgpState"]), bfd)
+  const bfdStatus = asString(getObjectAt(neighbour, "peerBfdInfo")["status"]).toLowerCase()
+  const { state, bfd } = parseFrrSessionState(asString(neighbour["bgpState"]), bfdStatus)
   return omitUndefined({
     state,
-    bfd: path,
+    bfd,
     lastError: asString(neighbour["lastNotificationReason"]) || asString(neighbour["lastResetDueTo"]) || undefined,
     prefixesSent: families.reduce<number>((sum, one) => sum + asNumber(getObjectAt(one)["sentPrefixCounter"]), 0),
     messages: { sent: parseCounts(stats, "Sent"), received: parseCounts(stats, "Recv") },

@@ -12,6 +12,7 @@ export interface ReloaderFiles {
   readonly lastError: string
 }
 
+/** Returns the paths of the shared files in `directory`. */
 export const getReloaderFiles = (directory: string): ReloaderFiles => ({
   configuration: path.join(directory, "frr.conf"),
   pid: path.join(directory, "reloader.pid"),
@@ -21,12 +22,12 @@ export const getReloaderFiles = (directory: string): ReloaderFiles => ({
 })
 
 /** Sends SIGHUP to the reloader, after checking that its PID was not reused by another program. */
-export function signalReloader(pidFile: string, processes = "/proc"): Result<void, string> {
+export function signalReloader(pidFile: string): Result<void, string> {
   const text = readOptionalFile(pidFile)
   if (text === undefined) return err(`the FRR reloader is not running: ${pidFile} does not exist`)
   if (!/^[1-9]\d{0,9}\s*$/.test(text)) return err(`${pidFile} does not contain a PID`)
   const pid = Number(text)
-  const command = readOptionalFile(`${processes}/${pid}/cmdline`)
+  const command = readOptionalFile(`/proc/${pid}/cmdline`)
   if (command === undefined) return err(`the FRR reloader is not running: there is no process ${pid}`)
   if (!command.includes("frr-reloader"))
     return err(`the FRR reloader is not running: process ${pid} is another program`)

@@ -67,6 +67,7 @@ async function createHttp2(tls: ServerTls, listener: http.RequestListener): Prom
   return server
 }
 
+/** Returns the options for Node's TLS server. They contain the private key. */
 export const toSecureOptions = ({ settings, pair }: ServerTls) => ({
   ...settings,
   cert: pair.cert,

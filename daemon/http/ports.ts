@@ -6,23 +6,16 @@ import type { HttpServer } from "./serve.ts"
 
 const retryMs = 10_000
 
-export interface HttpPort {
-  /** Returns the server, or undefined while the port is not open. */
-  readonly server: () => HttpServer | undefined
-}
-
 /**
  * Opens a daemon's HTTP ports in the background. A port that cannot be opened is logged, shown in the metrics and
  * retried.
  */
 export class HttpPorts {
   readonly #log: Log
-  readonly #retryMs: number
-  readonly #ports = new Map<string, RetryingPort>()
+  readonly #ports = new Map<string, HttpPort>()
 
-  constructor(log: Log, retryAfterMs = retryMs) {
+  constructor(log: Log) {
     this.#log = log
-    this.#retryMs = retryAfterMs
   }
 
   /** Opens a port in the background, and retries after failures. Calls `opened` each time the port has been opened. */
@@ -31,7 +24,7 @@ export class HttpPorts {
     open: () => Promise<Result<HttpServer, string>>,
     opened?: (server: HttpServer) => void,
   ): HttpPort {
-    const port = new RetryingPort(name, { open, opened }, this.#log, this.#retryMs)
+    const port = new HttpPort(name, { open, opened }, this.#log)
     this.#ports.set(name, port)
     return port
   }
@@ -64,24 +57,24 @@ interface Opening {
   readonly opened: ((server: HttpServer) => void) | undefined
 }
 
-class RetryingPort implements HttpPort {
+/** One port, which is retried until it is open. */
+export class HttpPort {
   readonly #name: string
   readonly #opening: Opening
   readonly #log: Log
-  readonly #retryMs: number
   #server: HttpServer | undefined
   #retry: NodeJS.Timeout | undefined
   #lastLoggedError = ""
   #closed = false
 
-  constructor(name: string, opening: Opening, log: Log, retryAfterMs: number) {
+  constructor(name: string, opening: Opening, log: Log) {
     this.#name = name
     this.#opening = opening
     this.#log = log
-    this.#retryMs = retryAfterMs
     void this.#open()
   }
 
+  /** Returns the server, or undefined while the port is not open. */
   server(): HttpServer | undefined {
     return this.#server
   }
@@ -107,6 +100,6 @@ class RetryingPort implements HttpPort {
         port: this.#name,
       })
     this.#lastLoggedError = opened.error
-    this.#retry = setTimeout(() => void this.#open(), this.#retryMs)
+    this.#retry = setTimeout(() => void this.#open(), retryMs)
   }
 }

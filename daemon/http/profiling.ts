@@ -1,4 +1,6 @@
+import type { Runtime } from "node:inspector"
 import { Session } from "node:inspector/promises"
+import { setTimeout } from "node:timers/promises"
 import { gzipSync } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { StackFrame, PprofProfile, StackSample } from "./pprof-format.ts"
@@ -53,13 +55,7 @@ async function binary(profile: PprofProfile): Promise<HandlerResponse> {
   return { status: 200, type: "application/octet-stream", body: "", bytes: gzipSync(encodeProfile(profile)) }
 }
 
-interface CallFrame {
-  readonly functionName: string
-  readonly url: string
-  readonly lineNumber: number
-}
-
-const frameOf = ({ functionName, url, lineNumber }: CallFrame): StackFrame => ({
+const frameOf = ({ functionName, url, lineNumber }: Runtime.CallFrame): StackFrame => ({
   function: functionName || "(anonymous)",
   file: url.replace(/^file:\/\//, ""),
   line: lineNumber + 1,
@@ -70,7 +66,7 @@ async function cpuProfile(session: Session, durationMs: number): Promise<PprofPr
   await session.post("Profiler.enable")
   await session.post("Profiler.setSamplingInterval", { interval: cpuPeriodUs })
   await session.post("Profiler.start")
-  await new Promise((resolve) => setTimeout(resolve, durationMs))
+  await setTimeout(durationMs)
   const { profile } = await session.post("Profiler.stop")
   await session.post("Profiler.disable")
   const { nodes, samples = [], timeDeltas = [] } = profile

@@ -109,11 +109,14 @@ export async function serveHttp(
   const requests = new RequestQueue(refuse)
 
   async function respond(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
+    const reject = (rejection: HandlerResponse) => {
+      refuse("headers")
+      send(response, rejection, request)
+    }
     const head = headOf(request)
-    const early = head === undefined ? textResponse("bad request", 400) : refusedByHead(request, head, rules)
-    if (early !== undefined) refuse("headers")
-    if (head === undefined || early !== undefined)
-      return send(response, early ?? textResponse("bad request", 400), request)
+    if (head === undefined) return reject(textResponse("bad request", 400))
+    const rejection = refusedByHead(request, head, rules)
+    if (rejection !== undefined) return reject(rejection)
     const body = hasBody(request) ? await bodies.read(request) : { text: "", release: () => undefined }
     if (body === undefined) return
     const answered = connections.answering(request.socket)

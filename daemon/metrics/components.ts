@@ -1,15 +1,28 @@
 import type { HistoryMetrics } from "../../actors/history/messages.ts"
-import type { MetricsExporter, MetricSamples } from "./exporter.ts"
+import { type MetricsExporter, type MetricSamples, toSingleSample, toSamplesByKey } from "./exporter.ts"
+import type { GossipCounters } from "../../cluster/messages.ts"
 
 /** Exports the size and the counters of the history. */
 export function exportHistoryMetrics(
   to: MetricsExporter,
   { entries, characters, written, lost }: HistoryMetrics,
 ): void {
-  to.gauge("troupe_history_entries", "Entries of the history that are in memory", [], [[[], entries]])
-  to.gauge("troupe_history_bytes", "Size of the history entries in memory", [], [[[], characters]])
-  to.counter("troupe_history_written_total", "History entries recorded", [], [[[], written]])
-  to.counter("troupe_history_lost_total", "History entries that could not be written to the file", [], [[[], lost]])
+  to.gauge("troupe_history_entries", "Entries of the history that are in memory", [], toSingleSample(entries))
+  to.gauge("troupe_history_bytes", "Size of the history entries in memory", [], toSingleSample(characters))
+  to.counter("troupe_history_written_total", "History entries recorded", [], toSingleSample(written))
+  to.counter(
+    "troupe_history_lost_total",
+    "History entries that could not be written to the file",
+    [],
+    toSingleSample(lost),
+  )
+}
+
+/** Exports the gossip metrics, unless `counters` is undefined. */
+export function exportGossipMetrics(to: MetricsExporter, counters: GossipCounters | undefined): void {
+  if (counters === undefined) return
+  const help = "Rejected gossip messages and connections, and gossip errors, by reason"
+  to.counter("troupe_gossip_refused_total", help, ["reason"], toSamplesByKey(counters.errors))
 }
 
 /** Exports the probe requests by outcome. */

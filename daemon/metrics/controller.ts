@@ -1,5 +1,5 @@
 import type { AllocatorMetrics, StatusWriterMetrics } from "../../actors/allocator/messages.ts"
-import type { MetricsExporter, MetricSamples } from "./exporter.ts"
+import { type MetricsExporter, type MetricSamples, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import type { Leadership } from "../leadership.ts"
 import { exportClientMetrics } from "./metrics.ts"
 import type { WorkQueueMetrics } from "./work.ts"
@@ -74,51 +74,46 @@ export function exportControllerMetrics(
     "troupe_retained_addresses",
     "Released addresses that are retained for their last Service",
     [],
-    [[[], retention.addresses]],
+    toSingleSample(retention.addresses),
   )
   to.counter(
     "troupe_address_retention_evictions_total",
     "Address records dropped because of the size limit",
     [],
-    [[[], retention.evictions]],
+    toSingleSample(retention.evictions),
   )
   to.counter(
     "troupe_address_retention_errors_total",
     "Times that the address records were missing or damaged, or could not be read or written",
     [],
-    [[[], retention.errors]],
+    toSingleSample(retention.errors),
   )
   to.counter(
     "troupe_address_probes_total",
     "Probes before assignment, by result: free, conflict or timeout",
     ["result"],
-    Object.entries(probes).map(([result, count]) => [[result], count]),
+    toSamplesByKey(probes),
   )
-  to.gauge(
-    "troupe_services",
-    "Number of Services, by allocation state",
-    ["state"],
-    Object.entries(services).map(([state, count]) => [[state], count]),
-  )
+  to.gauge("troupe_services", "Number of Services, by allocation state", ["state"], toSamplesByKey(services))
   to.gauge(
     "troupe_assigned_address",
     "1 for each address that is assigned to a Service; metallb_speaker_announced shows which node announces it",
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
   )
-  to.counter("troupe_allocator_reconciles_total", "Number of Service reconciles", [], [[[], reconciles]])
+  to.counter("troupe_allocator_reconciles_total", "Number of Service reconciles", [], toSingleSample(reconciles))
 }
 
 /** Exports `troupe_leader`, and client-go's gauge if leader election is on. */
 export function exportLeaderMetrics(to: MetricsExporter, { role, lease }: Pick<Leadership, "role" | "lease">): void {
-  const leads = Number(role() === "leader")
-  to.gauge("troupe_leader", "1 if this controller assigns addresses, 0 if it stands by", [], [[[], leads]])
+  const isLeader = role() === "leader"
+  to.gauge("troupe_leader", "1 if this controller assigns addresses, 0 if it stands by", [], toSingleSample(isLeader))
   const name = lease()
   if (name === undefined) return
   to.gauge(
     "leader_election_master_status",
     "Gauge of if the reporting system is master of the relevant lease, 0 indicates backup, 1 indicates master",
     ["name"],
-    [[[name], leads]],
+    [[[name], Number(isLeader)]],
   )
 }

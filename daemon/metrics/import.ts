@@ -1,6 +1,6 @@
 import type { BgpReport, SessionReport } from "../../actors/session/messages.ts"
 import { importRejections } from "../../protocols/bgp/rib-in.ts"
-import type { MetricsExporter, MetricSamples } from "./exporter.ts"
+import { type MetricsExporter, type MetricSamples, toSingleSample } from "./exporter.ts"
 
 /** Exports the metrics of imported routes and BGP listeners. */
 export function exportRouteImportMetrics(
@@ -47,14 +47,18 @@ export function exportRouteImportMetrics(
     ofListeners(({ refused }) => refused),
   )
   if (kernel === undefined) return
-  const plain = (value: number): MetricSamples => [[[], value]]
-  to.gauge("troupe_kernel_routes", "Imported routes in the kernel's tables", [], plain(kernel.routes))
-  to.gauge("troupe_kernel_rules", "Policy routing rules for imported routes", [], plain(kernel.rules))
+  to.gauge("troupe_kernel_routes", "Imported routes in the kernel's tables", [], toSingleSample(kernel.routes))
+  to.gauge("troupe_kernel_rules", "Policy routing rules for imported routes", [], toSingleSample(kernel.rules))
   to.gauge(
     "troupe_kernel_routes_unreachable",
     "Imported routes whose next hop this host cannot reach",
     [],
-    plain(kernel.unreachable),
+    toSingleSample(kernel.unreachable),
   )
-  to.gauge("troupe_kernel_changes_failed", "Route and rule changes that the kernel rejected", [], plain(kernel.failed))
+  to.gauge(
+    "troupe_kernel_changes_failed",
+    "Route and rule changes that the kernel rejected",
+    [],
+    toSingleSample(kernel.failed),
+  )
 }

@@ -1,7 +1,7 @@
 import type { Cluster } from "../../kubernetes/client/cluster.ts"
 import type { EventCounts } from "../../kubernetes/client/events.ts"
 import type { System } from "../../supervision/system.ts"
-import type { MetricsExporter, MetricSamples } from "./exporter.ts"
+import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import { exportRequestMetrics } from "./request.ts"
 
 /** Returns the metrics that `fill` exports, in Prometheus' text format. The first call loads prom-client. */
@@ -15,7 +15,7 @@ export function exportEventMetrics(to: MetricsExporter, counts: EventCounts): vo
     "troupe_events_total",
     "Kubernetes Events by outcome: written, suppressed (rate limit), gathered (aggregated) or lost",
     ["outcome"],
-    Object.entries(counts).map(([outcome, count]) => [[outcome], count]),
+    toSamplesByKey(counts),
   )
 }
 
@@ -29,30 +29,29 @@ export function exportClientMetrics(
     readonly stale: boolean
   },
 ): void {
-  const plain = (value: number | boolean): MetricSamples => [[[], Number(value)]]
   to.counter(
     "metallb_k8s_client_updates_total",
     "Number of k8s object updates that have been processed",
     [],
-    plain(client.updates),
+    toSingleSample(client.updates),
   )
   to.counter(
     "metallb_k8s_client_update_errors_total",
     "Number of k8s object updates that failed for some reason",
     [],
-    plain(client.updateErrors),
+    toSingleSample(client.updateErrors),
   )
   to.gauge(
     "metallb_k8s_client_config_loaded_bool",
     "1 if the MetalLB configuration was successfully loaded at least once",
     [],
-    plain(client.loaded),
+    toSingleSample(client.loaded),
   )
   to.gauge(
     "metallb_k8s_client_config_stale_bool",
     "1 if running on a stale configuration, because the latest config failed to load",
     [],
-    plain(client.stale),
+    toSingleSample(client.stale),
   )
 }
 
@@ -63,16 +62,14 @@ export function exportCommonMetrics(
   cluster: Pick<Cluster, "server" | "counters">,
 ): void {
   const { actors, messages, restarts } = system.counters()
-  const plain = (value: number): MetricSamples => [[[], value]]
-  to.gauge("troupe_actors", "Running actors in all threads of this process", [], plain(actors))
-  to.counter("troupe_messages_total", "Messages that actors have handled", [], plain(messages))
-  to.counter("troupe_actor_restarts_total", "Actors that were restarted after a crash", [], plain(restarts))
-  const letters = Object.entries(system.deadLetters())
+  to.gauge("troupe_actors", "Running actors in all threads of this process", [], toSingleSample(actors))
+  to.counter("troupe_messages_total", "Messages that actors have handled", [], toSingleSample(messages))
+  to.counter("troupe_actor_restarts_total", "Actors that were restarted after a crash", [], toSingleSample(restarts))
   to.counter(
     "troupe_dead_letters_total",
     "Messages that could not be delivered, by reason",
     ["reason"],
-    letters.map(([reason, count]) => [[reason], count]),
+    toSamplesByKey(system.deadLetters()),
   )
   exportRequestMetrics(to, new URL(cluster.server).host, cluster.counters())
 }

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { monitorEventLoopDelay } from "node:perf_hooks"
 import prom from "prom-client"
-import type { MetricsExporter } from "./exporter.ts"
+import { type MetricsExporter, toSingleSample } from "./exporter.ts"
 
 let watched: prom.Registry | undefined
 
@@ -56,12 +56,17 @@ export function exportExtraProcessMetrics(to: MetricsExporter): void {
   const [names = "", values = ""] = read("net/netstat").match(/^IpExt: .*$/gm) ?? []
   const octets = (name: string) => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0)
   const received = "process_network_receive_bytes_total"
-  to.counter(received, "Number of bytes received by the process over the network.", [], [[[], octets("InOctets")]])
+  to.counter(
+    received,
+    "Number of bytes received by the process over the network.",
+    [],
+    toSingleSample(octets("InOctets")),
+  )
   const sent = "process_network_transmit_bytes_total"
-  to.counter(sent, "Number of bytes sent by the process over the network.", [], [[[], octets("OutOctets")]])
+  to.counter(sent, "Number of bytes sent by the process over the network.", [], toSingleSample(octets("OutOctets")))
   const limit = /^Max address space +(\d+)/m.exec(read("limits"))?.[1] ?? 2 ** 64
   const name = "process_virtual_memory_max_bytes"
-  to.gauge(name, "Maximum amount of virtual memory available in bytes.", [], [[[], Number(limit)]])
+  to.gauge(name, "Maximum amount of virtual memory available in bytes.", [], toSingleSample(Number(limit)))
 }
 
 function read(file: string): string {

@@ -1,14 +1,14 @@
 import type { WitnessStatus } from "../../actors/announcer/messages.ts"
-import type { MetricsExporter } from "./exporter.ts"
+import { type MetricsExporter, toSingleSample } from "./exporter.ts"
 
 /** Exports the witness metrics, if a witness is configured. */
 export function exportWitnessMetrics(to: MetricsExporter, witness: WitnessStatus | undefined): void {
   if (witness === undefined) return
-  const { up, claims, unclaimed, conflicts, yielded: left, counts } = witness
+  const { up, claims, unclaimed, conflicts, yielded, counts } = witness
   const gauge = (name: string, help: string, value: number) =>
-    to.gauge(`troupe_witness_${name}`, help, [], [[[], value]])
+    to.gauge(`troupe_witness_${name}`, help, [], toSingleSample(value))
   const counter = (name: string, help: string, value: number) =>
-    to.counter(`troupe_witness_${name}`, help, [], [[[], value]])
+    to.counter(`troupe_witness_${name}`, help, [], toSingleSample(value))
   gauge("up", "1 if the witness is reachable, 0 if it is not", Number(up === true))
   gauge("claims", "Addresses that this node claims at the witness", claims)
   gauge("unclaimed", "Addresses that are not claimed because they exceed the limit", unclaimed)
@@ -17,7 +17,7 @@ export function exportWitnessMetrics(to: MetricsExporter, witness: WitnessStatus
     "Addresses of this node that another node also claims at the witness",
     conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined).length,
   )
-  gauge("left_addresses", "Addresses yielded to a node with a newer claim", left.length)
+  gauge("left_addresses", "Addresses yielded to a node with a newer claim", yielded.length)
   counter("split_brains_total", "Split brains that the witness detected for addresses of this node", counts.splits)
   counter("failures_total", "Failed requests to the witness", counts.failures)
 }

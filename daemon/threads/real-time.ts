@@ -8,6 +8,7 @@ export interface RealTimeThreadConfig extends CommonThreadConfig {
   readonly stepDowns?: SharedArrayBuffer
 }
 
+/** Creates a counter of lost real-time priority, which a worker increments and the main thread reads. */
 export const createStepDownCounter = (): SharedArrayBuffer => new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
 export const readStepDowns = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
 

@@ -6,6 +6,7 @@ import { UserError } from "../../common/user-error.ts"
 import type { FlagValues } from "../flags/parse.ts"
 import { parseWitness } from "./address.ts"
 
+/** The environment variable with the password of the witness. */
 export const witnessPasswordVariable = "TROUPE_WITNESS_PASSWORD"
 
 /**

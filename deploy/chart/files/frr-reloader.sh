@@ -57,15 +57,15 @@ reload_once() {
   began=$(date +%s)
   echo "Caught SIGHUP and acquired lock! Reloading FRR.."
   if frr_reload || frr_reload; then
-    outcome=success said="FRR reloaded successfully!"
+    outcome=success message="FRR reloaded successfully!"
   else
-    outcome=failure said="Failed to fully apply configuration file"
+    outcome=failure message="Failed to fully apply configuration file"
   fi
   sed -i 's/password.*/password <retracted>/' output
   cat output
   if [ $outcome = failure ]; then refused_lines >last-error; else : >last-error; fi
   printf '%s %s' "$(date +%s)" $outcome >.status
-  echo "$said $(($(date +%s) - began)) seconds"
+  echo "$message $(($(date +%s) - began)) seconds"
 }
 
 # A signal during a reload causes one more reload.
@@ -79,7 +79,7 @@ reload() {
   done
 }
 
-# Another reloader may have begun meanwhile: then the files are its own.
+# Removes the PID file and the lock, unless a newer reloader has replaced them.
 leave() {
   echo "Caught an exit signal.."
   if [ "$(cat reloader.pid)" = $$ ]; then rm -f reloader.pid lock; fi
