@@ -1,5 +1,6 @@
 import type { ActorRef } from "./reference.ts"
 import type { Environment } from "./environment.ts"
+import type { Result } from "../common/result.ts"
 
 /**
  * The behaviour of an actor: three functions over its own state. `receive` returns the next state; while a promise it
@@ -86,7 +87,8 @@ export type Exit = {
 
 /** The reason that an `ask` got no reply. */
 export type AskFailure = { readonly kind: "timeout" } | { readonly kind: "exit"; readonly exit: Exit }
-type AskResult<R> = { readonly ok: true; readonly value: R } | { readonly ok: false; readonly error: AskFailure }
+/** The reply to an `ask`, or the reason that none arrived. */
+export type AskResult<R> = Result<R, AskFailure>
 
 /** An actor's access to the runtime: messages, children, timers and the environment. */
 export interface Context<Message> {
@@ -98,12 +100,14 @@ export interface Context<Message> {
   send<M>(to: ActorRef<M>, message: M): void
   /** Sends a message that overtakes ordinary messages in the mailbox. */
   sendUrgent<M>(to: ActorRef<M>, message: M): void
+  /** Sends the request that `make` builds, and waits for the reply, the target's exit or the timeout. Never rejects. */
   ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
   /**
    * Starts a child and returns a reference that survives its restarts.
    * @throws {Error} if the ID is in use.
    */
   spawn<C, S, M>(child: ChildSpec<C, S, M, Message>): ActorRef<M>
+  /** Starts a child in a worker thread of its own. */
   spawnThread<M>(thread: ThreadSpec<M, Message>): ActorRef<M>
   /** Stops a child permanently. Without an argument, stops this actor after the current message. */
   stop(child?: ActorRef<never>): void

@@ -81,17 +81,21 @@ export class ActorCell extends NactActor implements Runnable {
     this.context = new ActorContext(this)
   }
 
+  /** True once the actor has begun to stop. It then accepts no more messages. */
+  get isEnding(): boolean {
+    return this.phase === "stopping" || this.phase === "dead"
+  }
+
   /** Enqueues a message. It becomes a dead letter if the actor has stopped or the mailbox is full. */
   accept(message: unknown, urgent: boolean): void {
-    if (this.phase === "stopping" || this.phase === "dead")
-      return this.kernel.deadLetter(this.ref(), message, "stopped")
+    if (this.isEnding) return this.kernel.deadLetter(this.ref(), message, "stopped")
     const full = this.mailbox.push(message, urgent)
     if (full !== undefined) this.kernel.deadLetter(this.ref(), full.dropped, "mailbox-full")
     this.#schedule()
   }
 
   post(letter: SystemMessage): void {
-    if (this.phase === "stopping" || this.phase === "dead") return
+    if (this.isEnding) return
     this.mailbox.post(letter)
     this.#schedule()
   }
@@ -132,8 +136,9 @@ export class ActorCell extends NactActor implements Runnable {
     this.kernel.queue.pushFirst(() => this.#stopIfRequested())
   }
 
+  /** Begins to stop the actor, unless it is already stopping. */
   end(reason: "normal" | "crash", error?: string, stack?: string): void {
-    if (this.phase === "stopping" || this.phase === "dead") return
+    if (this.isEnding) return
     const before = this.phase
     this.phase = "stopping"
     this.stopped = true
@@ -146,7 +151,7 @@ export class ActorCell extends NactActor implements Runnable {
       const early = this.#crashWatchers
       this.#crashWatchers = undefined
       for (const watcher of early ?? []) this.#watchers?.delete(watcher)
-      fire(early, this.exit)
+      for (const watcher of early ?? []) watcher(this.exit)
       this.context.abandonAsks()
     }
     if (!this.#inFlight) return this.#unwind()
@@ -277,7 +282,7 @@ export class ActorCell extends NactActor implements Runnable {
   }
 
   #failed(error: unknown): void {
-    const late = this.phase === "stopping" || this.phase === "dead"
+    const late = this.isEnding
     if (late)
       this.kernel.log.warn("actor failed while stopping", { actor: this.location, error: describeThrown(error) })
     const pending = this.#inFlight
@@ -331,15 +336,11 @@ export class ActorCell extends NactActor implements Runnable {
     this.context.abandonAsks()
     this.detach()
     this.kernel.left(this)
-    if (this.exit !== undefined) fire(this.#watchers, this.exit)
+    if (this.exit !== undefined) for (const watcher of this.#watchers ?? []) watcher(this.exit)
     this.#watchers = undefined
     const { parentCell } = this
     if (parentCell !== undefined) this.kernel.queue.pushFirst(() => parentCell.family?.exited(this))
   }
-}
-
-function fire(watchers: Set<Watcher> | undefined, exit: Exit): void {
-  if (watchers !== undefined) for (const watcher of watchers) watcher(exit)
 }
 
 export function isPromise(value: unknown): value is PromiseLike<unknown> {

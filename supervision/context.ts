@@ -1,11 +1,8 @@
-import type { AskFailure, ChildSpec, Context, Exit, Log, ThreadSpec } from "./actor.ts"
+import type { ChildSpec, Context, Exit, Log, ThreadSpec, AskResult } from "./actor.ts"
 import type { ActorCell } from "./cell.ts"
 import { NamedTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Cancel, Environment } from "./environment.ts"
-
-/** The reply to an `ask`, or the reason that none arrived. */
-export type AskResult<R> = { readonly ok: true; readonly value: R } | { readonly ok: false; readonly error: AskFailure }
 
 interface Watch {
   isActive: boolean
@@ -67,7 +64,7 @@ export class ActorContext implements Context<unknown> {
 
   watch(target: ActorRef<never>, onExit: (exit: Exit) => unknown): void {
     this.unwatch(target)
-    if (this.#cell.phase === "stopping" || this.#cell.phase === "dead") return
+    if (this.#cell.isEnding) return
     const key = keyOf(target)
     const watches = (this.#watches ??= new Map())
     const watch: Watch = { isActive: true, cancel: () => {} }

@@ -1,3 +1,5 @@
+import type { Result } from "../common/result.ts"
+
 /**
  * An actor's only access to time, random numbers and the network. `real-environment.ts` uses the operating system. The
  * simulator uses virtual time and a seed.
@@ -64,7 +66,7 @@ export interface NetworkError {
   readonly message: string
 }
 
-type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: NetworkError }
+type Outcome<T> = Result<T, NetworkError>
 
 /** UDP and TCP sockets. */
 export interface Network {

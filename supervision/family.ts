@@ -89,6 +89,7 @@ export class ChildSupervisor {
     cell.end("normal")
   }
 
+  /** Handles a child whose `start` has succeeded: notifies the parent, and starts the next child. */
   ready(cell: ActorCell): void {
     const child = this.#children.get(cell.spec.id)
     if (child?.cell === cell) {
@@ -102,6 +103,7 @@ export class ChildSupervisor {
     this.#startNext(cell)
   }
 
+  /** Handles the exit of a child, and applies the supervision policy to it. */
   exited(cell: ActorCell): void {
     if (this.#leaving.delete(cell) && this.#leavingById.get(cell.spec.id) === cell) {
       const before = findLivePredecessor(cell.predecessor)
@@ -129,12 +131,7 @@ export class ChildSupervisor {
   }
 
   /** Yields all children, including those that await a restart or are still stopping. */
-  *members(): Iterable<{
-    spec: ResolvedChildSpec
-    cell: ActorCell | undefined
-    restarts: number
-    lastError: string | undefined
-  }> {
+  *members(): Iterable<Pick<Child, "spec" | "cell" | "restarts" | "lastError">> {
     for (const child of this.#children.values()) yield child
     for (const cell of this.#leaving) yield { spec: cell.spec, cell, restarts: 0, lastError: undefined }
   }

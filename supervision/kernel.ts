@@ -1,17 +1,17 @@
 import type { System as NactSystem } from "nact/lib/actor.js"
 import { find as findNact } from "nact/lib/system-map.js"
 import { start as startNact } from "nact/lib/system.js"
-import type { ChildSpec, Exit, Log, ThreadSpec } from "./actor.ts"
+import type { ChildSpec, Exit, Log, ThreadSpec, AskResult } from "./actor.ts"
 import { ActorCell, type ResolvedChildSpec } from "./cell.ts"
-import type { AskResult } from "./context.ts"
 import { type DeadLetterReason, zeroCounters, addCounters, type ThreadCounters } from "./counters.ts"
 import { ChildSupervisor } from "./family.ts"
-import type { SystemCounters } from "./introspection.ts"
 import { NactAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { RunQueue } from "./run-queue.ts"
 import { defaultThreadLivenessCheck, createThreadSpec } from "./thread-host.ts"
 import type { Cancel, Environment } from "./environment.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
+import { err, ok } from "../common/result.ts"
 
 /** A message that could not be delivered. */
 export interface DeadLetter {
@@ -97,10 +97,6 @@ export class ActorRuntime {
     this.guardian.begin()
   }
 
-  get actors(): number {
-    return this.#actors
-  }
-
   nextUid(): number {
     return ++this.#uid
   }
@@ -112,51 +108,27 @@ export class ActorRuntime {
   }
 
   isTaken(path: string): boolean {
-    const phase = this.#cells.get(path)?.phase
-    return phase !== undefined && phase !== "stopping" && phase !== "dead"
+    return this.#cells.get(path)?.isEnding === false
   }
 
   spawn<C, S, M>(parent: ActorCell, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
-    const cell = this.#family(parent).add({
-      id: child.id,
-      actor: child.actor,
-      config: child.config,
-      restart: child.restart ?? "permanent",
-      shutdownMs: child.shutdownMs ?? defaultShutdownMs,
-      ...(child.mailbox === undefined ? {} : { mailbox: child.mailbox }),
-      ...(child.started === undefined ? {} : { started: child.started }),
-      create: (kernel, parent, spec) =>
-        kernel.adopt(new ActorCell(kernel, parent, spec, `${parent.location}/${spec.id}`)),
-    })
+    const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownMs, mailbox, started } = child
+    const create: ResolvedChildSpec["create"] = (kernel, parent, spec) =>
+      kernel.adopt(new ActorCell(kernel, parent, spec, `${parent.location}/${spec.id}`))
+    const cell = this.#family(parent).add(
+      omitUndefined({ id, actor, config, restart, shutdownMs, mailbox, started, create }),
+    )
     return { thread: this.thread, path: cell.location, uid: 0 }
   }
 
   spawnThread<M>(parent: ActorCell, thread: ThreadSpec<M, unknown>): ActorRef<M> {
-    const { entry } = thread
-    const { id, restart, shutdownMs, started } = thread
-    if (entry.kind === "module") {
-      const cell = this.#family(parent).add(
-        createThreadSpec({
-          id,
-          url: entry.url,
-          config: entry.config,
-          restart: restart ?? "permanent",
-          shutdownMs: shutdownMs ?? defaultShutdownMs,
-          liveness: thread.liveness ?? defaultThreadLivenessCheck,
-          started,
-        }),
-      )
-      return { thread: id, path: cell.location, uid: 0 }
-    }
-    const { actor, config } = entry
-    return this.spawn(parent, {
-      id,
-      actor,
-      config,
-      ...(restart === undefined ? {} : { restart }),
-      ...(shutdownMs === undefined ? {} : { shutdownMs }),
-      ...(started === undefined ? {} : { started }),
-    })
+    const { id, entry, restart = "permanent", shutdownMs = defaultShutdownMs, started } = thread
+    const common = { id, config: entry.config, restart, shutdownMs, started }
+    if (entry.kind === "inline")
+      return this.spawn<unknown, unknown, M>(parent, omitUndefined({ ...common, actor: entry.actor }))
+    const liveness = thread.liveness ?? defaultThreadLivenessCheck
+    const cell = this.#family(parent).add(createThreadSpec({ ...common, url: entry.url, liveness }))
+    return { thread: id, path: cell.location, uid: 0 }
   }
 
   adopt(cell: ActorCell): ActorCell {
@@ -217,17 +189,14 @@ export class ActorRuntime {
         pending.delete(abandon)
         resolve(outcome)
       }
-      const failed = (exit: Exit) => settle({ ok: false, error: { kind: "exit", exit } })
+      const failed = (exit: Exit) => settle(err({ kind: "exit", exit }))
       const abandon = () =>
         failed({ path: to.path, uid: to.uid, reason: "gone", error: "the requesting actor stopped" })
-      this.#asks.set(uid, (reply) => settle({ ok: true, value: reply as R }))
+      this.#asks.set(uid, (reply) => settle(ok(reply as R)))
       pending.add(abandon)
       const cancelWatch = this.watch(to, failed, true)
       if (!this.#asks.has(uid)) return
-      forget = [
-        cancelWatch,
-        this.environment.timers.after(timeoutMs, () => settle({ ok: false, error: { kind: "timeout" } })),
-      ]
+      forget = [cancelWatch, this.environment.timers.after(timeoutMs, () => settle(err({ kind: "timeout" })))]
       this.deliver(to, message, false)
     })
   }
@@ -243,16 +212,9 @@ export class ActorRuntime {
   /** Returns the counters of this thread plus those last reported by current and former child threads. */
   totals(): ThreadCounters {
     const threads = [...this.counted.values(), this.#retired]
-    const own: SystemCounters = {
-      deadLetters: 0,
-      restarts: this.restarts,
-      actors: this.#actors,
-      messages: this.messages,
-    }
-    return [...threads, { counters: own, deadLetters: Object.fromEntries(this.deadLetters) }].reduce(
-      addCounters,
-      zeroCounters,
-    )
+    const counters = { deadLetters: 0, restarts: this.restarts, actors: this.#actors, messages: this.messages }
+    const own = { counters, deadLetters: Object.fromEntries(this.deadLetters) }
+    return [...threads, own].reduce(addCounters, zeroCounters)
   }
 
   /** Keeps the cumulative counters of an exited thread and drops its actor count. */

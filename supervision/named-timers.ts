@@ -47,8 +47,7 @@ export class NamedTimers {
 
   #start(name: string, delayMs: number, periodMs: number | undefined, message: unknown): void {
     this.cancel(name)
-    const { phase } = this.#cell
-    if (phase === "stopping" || phase === "dead") return
+    if (this.#cell.isEnding) return
     const dueMs = this.#nowMs() + delayMs
     const timer: Timer = { message, periodMs, dueMs, cancel: () => {}, queued: false }
     this.#timers.set(name, timer)

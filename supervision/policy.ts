@@ -62,7 +62,7 @@ export function onExit(
   const affected = affectedBy(supervisor, id)
   const siblings = affected.filter((other) => other !== id)
   const leaving = siblings.filter((other) => supervisor.children.get(other)?.restart === "temporary")
-  const starting = leaving.length === 0 ? affected : affected.filter((other) => !leaving.includes(other))
+  const starting = affected.filter((other) => !leaving.includes(other))
   const effects: SupervisorEffect[] = []
   if (siblings.length > 0) effects.push({ kind: "stop", ids: siblings.toReversed() })
   if (leaving.length > 0) effects.push({ kind: "forget", ids: leaving })
@@ -75,28 +75,14 @@ export function onExit(
   return [{ ...supervisor, recentMs: counted }, effects]
 }
 
-function shouldRestart(restart: RestartType, exit: Pick<Exit, "reason">): boolean {
-  switch (restart) {
-    case "permanent":
-      return true
-    case "transient":
-      return exit.reason === "crash"
-    case "temporary":
-      return false
-  }
-}
+const shouldRestart = (restart: RestartType, { reason }: Pick<Exit, "reason">): boolean =>
+  restart === "permanent" || (restart === "transient" && reason === "crash")
 
-function affectedBy(supervisor: Supervisor, id: string): readonly string[] {
-  switch (supervisor.policy.strategy) {
-    case "one_for_one":
-      return [id]
-    case "one_for_all":
-      return [...supervisor.children.keys()]
-    case "rest_for_one": {
-      const all = [...supervisor.children.keys()]
-      return all.slice(all.indexOf(id))
-    }
-  }
+/** Returns the children that restart when child `id` has exited, including itself. */
+function affectedBy({ policy: { strategy }, children }: Supervisor, id: string): readonly string[] {
+  if (strategy === "one_for_one") return [id]
+  const ids = [...children.keys()]
+  return strategy === "one_for_all" ? ids : ids.slice(ids.indexOf(id))
 }
 
 /** Returns true if the child ran long enough for its backoff to be reset. */

@@ -1,35 +1,24 @@
 import { randomFillSync } from "node:crypto"
-import { omitUndefined } from "../common/omit-undefined.ts"
 import { connectTcp, listenTcp } from "./real-tcp.ts"
 import { openUdp } from "./real-udp.ts"
-import type {
-  Cancel,
-  DatagramSocketApi,
-  Network,
-  NetworkError,
-  PacketSocketApi,
-  Random,
-  Environment,
-} from "./environment.ts"
+import type { Cancel, DatagramSocketApi, Environment, Network, PacketSocketApi, Random } from "./environment.ts"
+import { err } from "../common/result.ts"
 
 /** Overrides for parts of the environment, such as the packet sockets and timers of a packet thread. */
 export type EnvironmentOverrides = Partial<Omit<Environment, "network">> & { readonly network?: Partial<Network> }
 
 /** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
 export function createRealEnvironment(parts: EnvironmentOverrides = {}): Environment {
-  return omitUndefined({
-    clock: parts.clock ?? { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
-    timers: parts.timers ?? { after },
-    immediate: parts.immediate ?? soon,
-    random: parts.random ?? createSecureRandom(),
+  return {
+    clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
+    timers: { after },
+    immediate: soon,
+    random: createSecureRandom(),
+    packets: noPackets,
+    datagrams: noDatagrams,
+    ...parts,
     network: { openUdp, listenTcp, connectTcp, ...parts.network },
-    packets: parts.packets ?? noPackets,
-    datagrams: parts.datagrams ?? noDatagrams,
-    routing: parts.routing,
-    host: parts.host,
-    realTime: parts.realTime,
-    interleave: parts.interleave,
-  })
+  }
 }
 
 /** The maximum delay of Node's timers. A longer one would fire immediately. */
@@ -66,10 +55,7 @@ function createSecureRandom(): Random {
   }
 }
 
-const unsupported = (description: string): { readonly ok: false; readonly error: NetworkError } => ({
-  ok: false,
-  error: { code: "ENOSYS", message: `this thread has no ${description}` },
-})
+const unsupported = (description: string) => err({ code: "ENOSYS", message: `this thread has no ${description}` })
 const unavailable = unsupported("packet sockets")
 const noPackets: PacketSocketApi = {
   interfaces: () => unavailable,

@@ -12,6 +12,7 @@ import type {
   TcpListener,
   TcpTarget,
 } from "./environment.ts"
+import { err, ok, type Result } from "../common/result.ts"
 
 /** An unconnected socket with all options and the source address applied. */
 export interface PreparedTcp {
@@ -21,16 +22,14 @@ export interface PreparedTcp {
   /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain?: () => string | undefined
 }
-export type TcpSocketFactory = (
-  to: TcpTarget,
-) => { readonly ok: true; readonly value: PreparedTcp } | { readonly ok: false; readonly error: NetworkError }
+export type TcpSocketFactory = (to: TcpTarget) => Result<PreparedTcp, NetworkError>
 
 /** Creates a `connectTcp` that uses sockets from `prepare`, which can set options that Node lacks. */
 export const createTcpConnector =
   (prepare: TcpSocketFactory): Network["connectTcp"] =>
   (to, on) => {
     const validationError = validateEndpoint(to.unnumbered === true ? { address: "::", port: to.port } : to)
-    const prepared = validationError === undefined ? prepare(to) : ({ ok: false, error: validationError } as const)
+    const prepared = validationError === undefined ? prepare(to) : err(validationError)
     if (!prepared.ok) return attempt({ socket: new net.Socket() }, to, on, () => fail(prepared.error))
     const { socket, host = to.address } = prepared.value
     // For an unnumbered target, `host` is the discovered router. Strip its zone.
@@ -43,27 +42,17 @@ export const connectTcp: Network["connectTcp"] = (to, on) => {
   const socket = new net.Socket({ allowHalfOpen: true })
   const source = to.sourceAddress === undefined ? {} : { localAddress: to.sourceAddress }
   return attempt({ socket }, to, on, () => {
-    const validationError = validateEndpoint(to) ?? rejectUnsupportedOptions(to)
+    const validationError =
+      validateEndpoint(to) ??
+      rejectOptions(to.md5Password, to.authentication, to.device, to.ttl, to.minimumTtl, to.unnumbered)
     if (validationError !== undefined) fail(validationError)
     socket.connect({ host: to.address, port: to.port, autoSelectFamily: false, ...source })
   })
 }
 
-function rejectUnsupportedOptions({
-  md5Password,
-  authentication,
-  device,
-  ttl,
-  minimumTtl,
-  unnumbered,
-}: TcpTarget): NetworkError | undefined {
-  if ([md5Password, authentication, device, ttl, minimumTtl, unnumbered].every((option) => option === undefined))
-    return undefined
-  return { code: "ENOTSUP", message: "TCP socket options are not supported in this thread" }
-}
-
-const rejectUnsupportedListenOptions = ({ onlyIpv6, device, ttl }: TcpListenOptions): NetworkError | undefined =>
-  onlyIpv6 === undefined && device === undefined && ttl === undefined
+/** Returns an error if any of the socket options is set. */
+const rejectOptions = (...options: readonly unknown[]): NetworkError | undefined =>
+  options.every((option) => option === undefined)
     ? undefined
     : { code: "ENOTSUP", message: "TCP socket options are not supported in this thread" }
 
@@ -105,27 +94,20 @@ export interface PreparedListener {
   readonly setKey: NonNullable<TcpListener["setKey"]>
   readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<PreparedListener["setKey"]>
 }
-type PrepareListener = (
-  at: TcpListenOptions,
-) => Promise<
-  { readonly ok: true; readonly value: PreparedListener } | { readonly ok: false; readonly error: NetworkError }
->
+type PrepareListener = (at: TcpListenOptions) => Promise<Result<PreparedListener, NetworkError>>
 
 /** Creates a `listenTcp` that uses servers from `prepare`, which can set options that Node lacks. */
 export const createTcpListenFunction =
   (prepare: PrepareListener): Network["listenTcp"] =>
   async (at, on) => {
     const validationError = validateEndpoint(at)
-    if (validationError !== undefined) return { ok: false, error: validationError }
+    if (validationError !== undefined) return err(validationError)
     const prepared = await prepare(at)
     if (!prepared.ok) return prepared
     const { server, port, setKey, setMinimumTtl } = prepared.value
     server.on("connection", (socket) => accepted(socket, on, (minimumTtl) => setMinimumTtl(socket, minimumTtl)))
     server.on("error", (error) => on.error(toNetworkError(error)))
-    return {
-      ok: true,
-      value: { local: { address: at.address, port }, setKey, close: () => void server.close() },
-    }
+    return ok({ local: { address: at.address, port }, setKey, close: () => void server.close() })
   }
 
 function accepted(
@@ -150,29 +132,27 @@ const withMinimumTtl = (
   setMinimumTtl: NonNullable<TcpConnection["setMinimumTtl"]>,
 ): TcpConnection => Object.assign(Object.create(connection) as TcpConnection, { setMinimumTtl })
 
+/** Listens with Node's own sockets. Any socket option fails with ENOTSUP. */
 export const listenTcp: Network["listenTcp"] = (at, on) =>
   new Promise((resolve) => {
-    const validationError = validateEndpoint(at) ?? rejectUnsupportedListenOptions(at)
-    if (validationError !== undefined) return resolve({ ok: false, error: validationError })
+    const validationError = validateEndpoint(at) ?? rejectOptions(at.onlyIpv6, at.device, at.ttl)
+    if (validationError !== undefined) return resolve(err(validationError))
     const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (socket) => accepted(socket, on))
     let open = false
     server.on("error", (error) => {
       if (open) on.error(toNetworkError(error))
-      else resolve({ ok: false, error: toNetworkError(error) })
+      else resolve(err(toNetworkError(error)))
     })
     const listening = () => {
       open = true
       const local = server.address()
       if (local === null || typeof local === "string") throw new Error("a TCP listener without an address")
-      resolve({
-        ok: true,
-        value: { local: { address: local.address, port: local.port }, close: () => void server.close() },
-      })
+      resolve(ok({ local: { address: local.address, port: local.port }, close: () => void server.close() }))
     }
     try {
       server.listen({ port: at.port, host: at.address }, listening)
     } catch (error) {
-      resolve({ ok: false, error: toNetworkError(error) })
+      resolve(err(toNetworkError(error)))
     }
   })
 

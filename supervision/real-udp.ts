@@ -1,12 +1,13 @@
 import dgram from "node:dgram"
 import { isIPv4, isIPv6 } from "node:net"
 import type { Endpoint, Network, NetworkError, BoundUdpSocket } from "./environment.ts"
+import { err, ok } from "../common/result.ts"
 
 /** Opens a UDP socket. On `::` it also receives IPv4 and reports those peers with their IPv4 address. */
 export const openUdp: Network["openUdp"] = (at, on) =>
   new Promise((resolve) => {
     const validationError = validateEndpoint(at)
-    if (validationError !== undefined) return resolve({ ok: false, error: validationError })
+    if (validationError !== undefined) return resolve(err(validationError))
     const version = isIPv6(at.address) ? 6 : 4
     const socket = dgram.createSocket({ type: version === 6 ? "udp6" : "udp4", lookup: literal })
     let open = false
@@ -20,7 +21,7 @@ export const openUdp: Network["openUdp"] = (at, on) =>
       if (closed) return
       if (open) return on.error(toNetworkError(error))
       close()
-      resolve({ ok: false, error: toNetworkError(error) })
+      resolve(err(toNetworkError(error)))
     })
     socket.on("message", (bytes, from) => {
       if (!closed) on.datagram(bytes, { address: unmapIpv4(from.address), port: from.port })
@@ -46,13 +47,13 @@ export const openUdp: Network["openUdp"] = (at, on) =>
         },
         close,
       }
-      resolve({ ok: true, value: port })
+      resolve(ok(port))
     }
     try {
       socket.bind({ port: at.port, address: at.address }, listening)
     } catch (error) {
       close()
-      resolve({ ok: false, error: toNetworkError(error) })
+      resolve(err(toNetworkError(error)))
     }
   })
 

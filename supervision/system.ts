@@ -1,6 +1,5 @@
 import type { Ref } from "nact"
-import type { ChildSpec, Exit, Log } from "./actor.ts"
-import type { AskResult } from "./context.ts"
+import type { ChildSpec, Exit, Log, AskResult } from "./actor.ts"
 import type { SystemCounters, ActorTreeNode } from "./introspection.ts"
 import type { DeadLetterReason } from "./counters.ts"
 import { type DeadLetter, ActorRuntime } from "./kernel.ts"
@@ -19,8 +18,6 @@ export interface SystemOptions {
   readonly deadLetter?: (letter: DeadLetter) => void
   /** Called when an actor of this thread or a child thread crashes. Must not throw. */
   readonly crashed?: (path: string, error: string) => void
-  /** The thread's name in references and snapshots. Default: `main`. */
-  readonly thread?: string
 }
 
 /** A running actor system, as seen by code outside of actors. */
@@ -48,8 +45,8 @@ export interface System {
 
 /** Starts an empty actor system in the current thread. */
 export function startSystem(options: SystemOptions): System {
-  const { environment, log, deadLetter, crashed, thread = "main" } = options
-  const kernel = new ActorRuntime({ thread, environment, log, deadLetter, crashed, base: "", uidBase: 0 })
+  const { environment, log, deadLetter, crashed } = options
+  const kernel = new ActorRuntime({ thread: "main", environment, log, deadLetter, crashed, base: "", uidBase: 0 })
   const asks = new Set<Cancel>()
   const exited = new Promise<Exit>((resolve) => kernel.onEnd(resolve))
   void exited.then(() => {

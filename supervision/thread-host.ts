@@ -79,7 +79,7 @@ class ThreadCell extends ActorCell {
 
   override accept(message: unknown, urgent: boolean): void {
     const { link } = this.#host
-    if (link === undefined || this.phase === "stopping" || this.phase === "dead") super.accept(message, urgent)
+    if (link === undefined || this.isEnding) super.accept(message, urgent)
     else link.send(this.ref(), message, urgent)
   }
 
@@ -90,11 +90,8 @@ class ThreadCell extends ActorCell {
   override async subtree(restarts: number, lastError: string | undefined): Promise<ActorTreeNode> {
     const inside = await this.#host.snapshot()
     const own = await super.subtree(restarts, lastError)
-    if (inside === undefined) {
-      const unreachable = this.phase === "running" ? { status: "unreachable" as const } : {}
-      return { ...own, ...unreachable, thread: this.spec.id }
-    }
-    return { ...inside, restarts, ...(lastError === undefined ? {} : { lastError }) }
+    if (inside !== undefined) return omitUndefined({ ...inside, restarts, lastError: lastError ?? inside.lastError })
+    return { ...own, status: this.phase === "running" ? "unreachable" : own.status, thread: this.spec.id }
   }
 
   protected override abortStart(): void {

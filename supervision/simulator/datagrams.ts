@@ -1,4 +1,4 @@
-import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, toNetworkFailure, getWildcardAddress } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { SimulatedSegments } from "./segment.ts"
 import type {
@@ -79,8 +79,7 @@ export class SimulatedDatagrams {
   }
 
   #find(host: SimulatedHost, to: Endpoint, nic: string): Socket | undefined {
-    const any = to.address.includes(":") ? "::" : "0.0.0.0"
-    for (const address of [to.address, any]) {
+    for (const address of [to.address, getWildcardAddress(to.address)]) {
       for (const name of [nic, ""]) {
         const socket = this.#sockets.get(`${host.name} ${address} ${to.port} ${name}`)
         if (socket?.process.isDead === false) return socket

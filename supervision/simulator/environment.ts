@@ -9,6 +9,7 @@ import type { Environment } from "../environment.ts"
 export type { NetworkConditions, NetworkControl, TrafficKind } from "./network.ts"
 export type { SimulatedInterface } from "./segment.ts"
 
+/** The network configuration of a simulated host. */
 export interface HostOptions {
   /** The host's IP addresses. Default: `10.0.0.n` for the nth host. */
   readonly addresses?: readonly string[]

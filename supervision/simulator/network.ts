@@ -1,6 +1,7 @@
 import { isIPv6 } from "node:net"
 import type { SimulatedProcess, SimulationScheduler } from "./schedule.ts"
-import type { NetworkError } from "../environment.ts"
+import type { NetworkError, Endpoint } from "../environment.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 
 export interface NetworkConditions {
   /** The range of the one-way delay, which is drawn for each packet. */
@@ -12,7 +13,7 @@ export interface NetworkConditions {
 export interface SimulatedHost {
   readonly name: string
   readonly addresses: readonly string[]
-  process: SimulatedProcess
+  readonly process: SimulatedProcess
   nextPort: number
   /** False after a power loss of the host. It stays true if only the process has died. */
   isPoweredOn: boolean
@@ -150,6 +151,52 @@ function pair(a: string, b: string): string {
   return a < b ? `${a}|${b}` : `${b}|${a}`
 }
 
-export function toNetworkFailure(code: string, message: string): { readonly ok: false; readonly error: NetworkError } {
-  return { ok: false, error: { code, message } }
+export const toNetworkFailure = (code: string, message: string) => err<NetworkError>({ code, message })
+
+/** Returns the wildcard address of the same family as `address`. */
+export const getWildcardAddress = (address: string): string => (address.includes(":") ? "::" : "0.0.0.0")
+
+/** The bound ports of one protocol on all hosts. A port is free again when its process has died. */
+export class PortTable<Handlers> {
+  readonly #fabric: SimulatedFabric
+  readonly #protocol: "TCP" | "UDP"
+  readonly #sockets = new Map<string, BoundPort<Handlers>>()
+
+  constructor(fabric: SimulatedFabric, protocol: "TCP" | "UDP") {
+    this.#fabric = fabric
+    this.#protocol = protocol
+  }
+
+  /** Binds a port. Port 0 selects a free one. */
+  bind(host: SimulatedHost, { address, port }: Endpoint, on: Handlers): Result<BoundPort<Handlers>, NetworkError> {
+    if (this.#fabric.sourceOf(host, address) === undefined)
+      return toNetworkFailure("EADDRNOTAVAIL", `${address} is not an address of ${host.name}`)
+    const local = { address, port: port === 0 ? host.nextPort++ : port }
+    const key = `${host.name} ${address} ${local.port}`
+    if (this.#sockets.get(key)?.isOpen())
+      return toNetworkFailure("EADDRINUSE", `${this.#protocol} ${address} port ${local.port} is in use`)
+    const isOpen = () => this.#sockets.get(key) === socket && !host.process.isDead
+    const close = () => void (isOpen() && this.#sockets.delete(key))
+    const socket: BoundPort<Handlers> = { host, local, on, isOpen, close }
+    this.#sockets.set(key, socket)
+    return ok(socket)
+  }
+
+  /** Returns the open socket that receives packets for this destination, if any. */
+  find({ address, port }: Endpoint): BoundPort<Handlers> | undefined {
+    const host = this.#fabric.hostOf(address)
+    if (host === undefined) return undefined
+    const socket =
+      this.#sockets.get(`${host.name} ${address} ${port}`) ??
+      this.#sockets.get(`${host.name} ${getWildcardAddress(address)} ${port}`)
+    return socket?.isOpen() ? socket : undefined
+  }
+}
+
+interface BoundPort<Handlers> {
+  readonly host: SimulatedHost
+  readonly local: Endpoint
+  readonly on: Handlers
+  readonly isOpen: () => boolean
+  readonly close: () => void
 }

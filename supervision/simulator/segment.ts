@@ -202,8 +202,7 @@ function lastThreeBytes(address: string): string {
   return `${groups.at(-2) ?? "0000"}${groups.at(-1) ?? "0000"}`.slice(2)
 }
 
-function describe(nic: Nic): NetworkInterface {
-  const { name, index, mac, up, addresses } = nic
+function describe({ name, index, mac, up, addresses }: Nic): NetworkInterface {
   return {
     name,
     index,
@@ -213,11 +212,7 @@ function describe(nic: Nic): NetworkInterface {
     noArp: false,
     loopback: false,
     hasMaster: false,
-    addresses: addresses.map((address) => ({
-      address,
-      prefixLength: isIPv6(address) ? 64 : 24,
-      tentative: false,
-    })),
+    addresses: addresses.map((address) => ({ address, prefixLength: isIPv6(address) ? 64 : 24, tentative: false })),
   }
 }
 

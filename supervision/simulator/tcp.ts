@@ -1,47 +1,32 @@
-import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, PortTable, getWildcardAddress } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type { Endpoint, ListenHandlers, Network, NetworkError, TcpConnection, TcpHandlers } from "../environment.ts"
+import { ok } from "../../common/result.ts"
 
 const retryMs = 200
 /** The time for which a connection retransmits before it times out. */
 const giveUpMs = 60_000
 
-interface Listener {
-  readonly host: SimulatedHost
-  readonly process: SimulatedProcess
-  readonly on: ListenHandlers
-}
-
 /** Simulates TCP between hosts. Loss and partitions delay the data, and end the connection after a minute. */
 export class SimulatedTcp {
   readonly #fabric: SimulatedFabric
-  readonly #listeners = new Map<string, Listener>()
+  readonly #listeners: PortTable<ListenHandlers>
 
   constructor(fabric: SimulatedFabric) {
     this.#fabric = fabric
+    this.#listeners = new PortTable(fabric, "TCP")
   }
 
   listen(host: SimulatedHost): Network["listenTcp"] {
     return (at, on) => {
-      if (this.#fabric.sourceOf(host, at.address) === undefined)
-        return Promise.resolve(toNetworkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`))
-      const local: Endpoint = { address: at.address, port: at.port === 0 ? host.nextPort++ : at.port }
-      const key = `${host.name} ${local.address} ${local.port}`
-      const before = this.#listeners.get(key)
-      if (before !== undefined && !before.process.isDead)
-        return Promise.resolve(toNetworkFailure("EADDRINUSE", `TCP ${local.address} port ${local.port} is in use`))
-      const listener: Listener = { host, process: host.process, on }
-      this.#listeners.set(key, listener)
-      const close = () => {
-        if (this.#listeners.get(key) === listener) this.#listeners.delete(key)
-      }
-      return Promise.resolve({ ok: true, value: { local, close } })
+      const bound = this.#listeners.bind(host, at, on)
+      return Promise.resolve(bound.ok ? ok({ local: bound.value.local, close: bound.value.close }) : bound)
     }
   }
 
   connect(host: SimulatedHost): Network["connectTcp"] {
     return (to, on) => {
-      const source = this.#fabric.sourceOf(host, to.sourceAddress ?? (to.address.includes(":") ? "::" : "0.0.0.0"))
+      const source = this.#fabric.sourceOf(host, to.sourceAddress ?? getWildcardAddress(to.address))
       const local = { address: source ?? "", port: host.nextPort++ }
       const side = new Side(this.#fabric, host, local, { address: to.address, port: to.port })
       side.on = on
@@ -51,10 +36,9 @@ export class SimulatedTcp {
       }
       const { schedule } = this.#fabric
       const message = `no answer from ${to.address} port ${to.port} within ${to.timeoutMs} ms`
-      const forget = schedule.after(host.process, to.timeoutMs, "tcp connect timeout", () =>
+      side.opening = schedule.after(host.process, to.timeoutMs, "tcp connect timeout", () =>
         side.close({ code: "ETIMEDOUT", message }),
       )
-      side.opening = forget
       this.#sendSyn(side, to)
       return side
     }
@@ -73,7 +57,7 @@ export class SimulatedTcp {
       if (target.process.isDead) return this.#accept(side, to, target)
       // The kernel completes or refuses the handshake even while the process is paused.
       if (target.process.isPaused && this.#fabric.answers(target)) {
-        if (this.#find(to) === undefined) return this.#accept(side, to, target)
+        if (this.#listeners.find(to) === undefined) return this.#accept(side, to, target)
         schedule.after(side.process, this.#fabric.delayMs(target, side.host), "tcp answer", () => side.open())
       }
       schedule.enter(target.process, () => this.#accept(side, to, target))
@@ -81,7 +65,7 @@ export class SimulatedTcp {
   }
 
   #accept(side: Side, to: Endpoint, target: SimulatedHost): void {
-    const listener = this.#find(to)
+    const listener = this.#listeners.find(to)
     const answer = (run: () => void) =>
       this.#fabric.schedule.after(side.process, this.#fabric.delayMs(target, side.host), "tcp answer", run)
     if (side.closed) return
@@ -96,16 +80,6 @@ export class SimulatedTcp {
     other.on = listener.on.connection(other)
     other.open()
     answer(() => side.open())
-  }
-
-  #find(to: Endpoint): Listener | undefined {
-    const host = this.#fabric.hostOf(to.address)
-    if (host === undefined) return undefined
-    const any = to.address.includes(":") ? "::" : "0.0.0.0"
-    const listener =
-      this.#listeners.get(`${host.name} ${to.address} ${to.port}`) ??
-      this.#listeners.get(`${host.name} ${any} ${to.port}`)
-    return listener?.process.isDead === false ? listener : undefined
   }
 }
 

@@ -391,7 +391,7 @@ test("the tree shows running and restarting actors and their errors; a kill is a
   await sim.runFor(1)
   t.like(await nodeAt(environment, "/parent/child"), { status: "restarting", restarts: 0, lastError: "chaos", uid: 0 })
   t.false(await system.kill("/parent/child"))
-  t.false(await system.kill("/nobody"))
+  t.false(await system.kill("/missing"))
   await sim.runFor(200)
   const tree = await system.snapshot()
   t.like(tree, { path: "/", kind: "system", thread: "main", status: "running" })

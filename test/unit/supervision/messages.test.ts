@@ -122,16 +122,16 @@ test("messages to unknown, stopped and stale actors are dead letters; uid 0 surv
   await sim.runFor(1_000)
   t.not(before.uid, 0)
   system.send(before, "for the dead")
-  system.send(ref, "for whoever lives")
-  system.send(createActorRef<TestMessage>("/nobody"), "for nobody")
+  system.send(ref, "for the current incarnation")
+  system.send(createActorRef<TestMessage>("/missing"), "for a missing actor")
   await sim.runFor(1)
-  t.deepEqual(received, ["for whoever lives"])
+  t.deepEqual(received, ["for the current incarnation"])
   t.deepEqual(
     dead.map(({ message, reason }) => [message, reason]),
     [
       ["queued behind the crash", "stopped"],
       ["for the dead", "stale"],
-      ["for nobody", "no-such-actor"],
+      ["for a missing actor", "no-such-actor"],
     ],
   )
   await stop()
@@ -228,7 +228,7 @@ test("a watch reports one exit, `gone` for a missing actor, and nothing after un
   await sim.runFor(1_000)
   t.is(exits.length, 1)
 
-  system.send(watcher, watch(createActorRef("/nobody")))
+  system.send(watcher, watch(createActorRef("/missing")))
   system.send(watcher, watch({ ...target, uid: exits[0]?.uid ?? 0 }))
   await sim.runFor(1)
   t.deepEqual(
@@ -282,7 +282,7 @@ test("ask fails immediately if the target is missing or crashes, even during a s
   const kindOf = (response: { ok: true; value: string } | { ok: false; error: AskFailure }) =>
     response.ok ? response.value : response.error.kind === "exit" ? response.error.exit.reason : response.error.kind
   const startMs = sim.nowMs()
-  t.is(kindOf(await sim.settle(system.ask(createActorRef<Request>("/nobody"), request, 60_000), { withinMs })), "gone")
+  t.is(kindOf(await sim.settle(system.ask(createActorRef<Request>("/missing"), request, 60_000), { withinMs })), "gone")
   const spec = answering(() => {
     throw new Error("boom")
   })

@@ -60,7 +60,7 @@ type GreeterContext = ActorContext<Greeting, Ref<CounterMessage>>
 
 /** A plain function, as in nact's documentation. */
 function greet(greeted: number, { name, replyTo }: Greeting, { name: own }: GreeterContext): number {
-  if (name === "") throw new Error("nobody to greet")
+  if (name === "") throw new Error("empty name")
   dispatch(replyTo, `${own} greets ${name}, number ${greeted + 1}`)
   return greeted + 1
 }
@@ -78,7 +78,7 @@ test("spawn: a plain nact actor runs below a Troupe actor, replies to it, and is
   t.false((await request("")).ok)
   await until(() => system.counters().restarts === 1)
   t.deepEqual(await request("Ada"), { ok: true, value: "greeter greets Ada, number 1" })
-  t.like(await nodeAt(running, "/counter/greeter"), { restarts: 1, lastError: "nobody to greet" })
+  t.like(await nodeAt(running, "/counter/greeter"), { restarts: 1, lastError: "empty name" })
   t.is(log.lines.filter(({ message }) => message === "actor crashed").length, 1)
   t.throws(() => spawn(running.counter, greet, "greeter", { initialState: 0 }), { message: /already exists/ })
 

@@ -128,7 +128,7 @@ test("datagrams are subject to partitions, pauses and loss, and a killed host is
   sim.network.kill("b")
   await send("lost")
   const restarted = sim.environment("b")
-  await send("nobody listens")
+  await send("no listener")
   await openUdp(sim, restarted, "10.0.0.2", got)
   await send("three")
   t.deepEqual(got, ["one", "two", "three"])

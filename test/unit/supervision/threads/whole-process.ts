@@ -27,7 +27,7 @@ const top: Actor<undefined, BoundUdpSocket, { readonly replyTo: ActorRef<string>
     return opened.value
   },
   receive(port, message) {
-    if (message === "crash") throw new Error("as told")
+    if (message === "crash") throw new Error("requested crash")
     return port
   },
   stop: (port) => port.close(),
