@@ -18,6 +18,7 @@ import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, Sessio
 import { buildPoolModels } from "./pools.ts"
 import { assessHealth } from "./health.ts"
 import { getIngressAddresses } from "../../admin/connect/select-services.ts"
+import { memoize } from "../../common/collections.ts"
 
 export interface ViewModelOptions {
   readonly cluster: string
@@ -42,7 +43,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => asString(kind))
   const of = (kind: string) => kinds.get(kind) ?? []
-  // Services and their statuses are left out: they are many, and the configuration does not depend on them.
+  // Services and their statuses are left out, because there are many, and the configuration does not depend on them.
   const configuring = [
     "Node",
     "Namespace",
@@ -207,15 +208,11 @@ interface ServiceFields {
   readonly pendingReason: string
 }
 
-/** Caches the fields, because few Services change between two view models. */
-const fieldCache = new WeakMap<JsonObject, ServiceFields>()
-
-function fieldsOf(object: JsonObject): ServiceFields {
-  const before = fieldCache.get(object)
-  if (before !== undefined) return before
+/** Reads the fields of a Service. They are cached, because few Services change between two view models. */
+const fieldsOf = memoize((object: JsonObject): ServiceFields => {
   const { namespace, name, annotations, creationTimestamp } = getObjectAt(object, "metadata")
   const { type, loadBalancerClass, ports } = getObjectAt(object, "spec")
-  const fields = omitUndefined<ServiceFields>({
+  return omitUndefined({
     isLoadBalancer: type === "LoadBalancer",
     loadBalancerClass: asString(loadBalancerClass),
     key: `${asString(namespace)}/${asString(name)}`,
@@ -228,9 +225,7 @@ function fieldsOf(object: JsonObject): ServiceFields {
     pendingReason:
       asString(conditionOf(object, addressAssignedConditionType)?.["message"]) || "no address assigned yet",
   })
-  fieldCache.set(object, fields)
-  return fields
-}
+})
 
 interface ServiceContext {
   readonly answering: ReadonlyMap<string, Layer2Announcer>

@@ -8,9 +8,10 @@ import { TakeoverTracker } from "./takeovers.ts"
 import { watchObjects } from "./follow.ts"
 import { followHistory, type FollowedHistory } from "./history.ts"
 import type { ViewModel } from "./view-model.ts"
-import { buildViewModel } from "./build-view-model.ts"
+import { buildViewModel, type ViewModelOptions } from "./build-view-model.ts"
 import { formatLabTitle } from "../../admin/connect/local-labs.ts"
 import { getIngressAddresses, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 
 export interface FollowClusterOptions {
   readonly place: ClusterSelection
@@ -44,12 +45,7 @@ export function followCluster(
   const name = place.lab === undefined ? cluster.context || cluster.server : formatLabTitle(place.lab)
   const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
   const title = [name, ...filters].join(" ")
-  const fixed = {
-    cluster: title,
-    installNamespace,
-    isLab: place.lab !== undefined,
-    ...(filters.length > 0 && { isInScope: createScopeFilter(scope) }),
-  }
+  const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
   const takeovers = new TakeoverTracker(changed)
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
     if (object?.["kind"] === "ServiceL2Status") takeovers.written(addressesOf(objects, object))
@@ -68,9 +64,18 @@ export function followCluster(
     objects,
     complete,
     model() {
-      const loadBalancerClass = lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
-      const facts = { ...fixed, loadBalancerClass, atMs: Date.now(), readErrors: followed.readErrors() }
-      return buildViewModel(objects, { ...facts, answering: takeovers.answering, subnets: past.subnets })
+      const options = omitUndefined<ViewModelOptions>({
+        cluster: title,
+        installNamespace,
+        isLab: place.lab !== undefined,
+        isInScope,
+        loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
+        atMs: Date.now(),
+        readErrors: followed.readErrors(),
+        answering: takeovers.answering,
+        subnets: past.subnets,
+      })
+      return buildViewModel(objects, options)
     },
     past,
     daemons,

@@ -7,6 +7,7 @@ import { type Informer, startInformer } from "../../kubernetes/client/informer.t
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { noLog } from "../../kubernetes/client/log.ts"
 import { systemClock } from "../../kubernetes/client/time.ts"
+import { setOrDelete } from "../../common/collections.ts"
 
 /** The objects of a cluster, kept up to date by watches. */
 export interface WatchedObjects {
@@ -43,8 +44,7 @@ export function watchObjects(
       changed(key, object) {
         const id = idOf(kind, key)
         const before = objects.get(id)
-        if (object === undefined) objects.delete(id)
-        else objects.set(id, object)
+        setOrDelete(objects, id, object)
         changed(object, before)
       },
       listed: () => changed(),

@@ -32,11 +32,11 @@ export function buildPastViewModel({ addresses, sessions }: HistoricalState, atM
       omitUndefined({ name, addresses, segment, speaker: "not-known" as const }),
     ),
     services: [...services.values()].sort((a, b) => (a.key < b.key ? -1 : 1)),
-    sessions: sessions.map(({ node, peer: router, isUp: up }) => ({
+    sessions: sessions.map(({ node, peer, isUp }) => ({
       node,
-      router,
-      up,
-      state: up ? "Established" : "down",
+      router: peer,
+      up: isUp,
+      state: isUp ? "Established" : "down",
       bfd: "",
     })),
   }

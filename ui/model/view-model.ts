@@ -15,7 +15,7 @@ export interface ViewModel {
   readonly experiments?: readonly InjectableFault[]
 }
 
-/** The verdict that the page and `top` show first. It rests on the cluster's objects, and not on probes. */
+/** The verdict that the page and `top` show first. It is based on the cluster's objects, not on probes. */
 export interface Health {
   /** The overall state in a few words, such as "No problems found" or "3 problems". */
   readonly headline: string
@@ -26,7 +26,7 @@ export interface Health {
   readonly problems: readonly HealthItem[]
 }
 
-/** A count or a problem, with the place of its details. */
+/** A count or a problem, with a link to its details. */
 export interface HealthItem {
   readonly text: string
   readonly severity: Severity

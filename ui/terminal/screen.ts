@@ -88,12 +88,12 @@ function header(model: ViewModel | undefined, width: number): readonly string[] 
  */
 function problemLines({ health, nodes }: ViewModel, state: ViewState, width: number): readonly string[] {
   const idle = Map.groupBy(
-    nodes.filter(({ problem: ineligibleReason }) => ineligibleReason !== undefined),
-    ({ problem: ineligibleReason }) => ineligibleReason,
+    nodes.filter(({ problem }) => problem !== undefined),
+    ({ problem }) => problem,
   )
-  const notes = [...idle].map(([ineligibleReason, all]) => ({
+  const notes = [...idle].map(([reason, all]) => ({
     severity: "plain" as const,
-    text: `Not announcing from ${all.map(({ name }) => name).join(", ")}: ${ineligibleReason}`,
+    text: `Not announcing from ${all.map(({ name }) => name).join(", ")}: ${reason}`,
   }))
   const markers = { bad: "! ", warn: "? ", good: "- ", plain: "- " }
   return [...health.problems, ...notes]

@@ -23,13 +23,8 @@ const types: Readonly<Record<string, string>> = {
   svg: "image/svg+xml",
 }
 
-/** Libraries, by import specifier. */
-const libraries = {
-  preact: "preact",
-  "preact/hooks": "preact/hooks",
-  htm: "htm",
-  "htm/preact": "htm/preact",
-}
+/** The import specifiers of the page's libraries. */
+const libraries = ["preact", "preact/hooks", "htm", "htm/preact"]
 
 /** The file with the prepared static files. A release has it next to the program. */
 const packed = new URL("./page.json", import.meta.url)
@@ -40,7 +35,7 @@ export const loadPageFiles = (): PageFiles =>
 
 /** Reads the page's files and strips the types. Nothing is bundled. */
 export function buildPageFiles(): PageFiles {
-  const imports = Object.keys(libraries).map((name) => [name, `/libraries/${name}.js`])
+  const imports = libraries.map((name) => [name, `/libraries/${name}.js`])
   const map = JSON.stringify({ imports: Object.fromEntries(imports) as unknown })
   const directory = new URL("./page/", import.meta.url)
   const read = (name: string) => fs.readFileSync(new URL(name, directory), "utf8")
@@ -52,8 +47,8 @@ export function buildPageFiles(): PageFiles {
     if (type === undefined) continue
     files[`/${name}`] = { type, text: type === script ? withoutTypes(read(name)) : read(name) }
   }
-  for (const [name, module] of Object.entries(libraries)) {
-    const file = fileURLToPath(import.meta.resolve(module))
+  for (const name of libraries) {
+    const file = fileURLToPath(import.meta.resolve(name))
     files[`/libraries/${name}.js`] = {
       type: script,
       text: fs.readFileSync(file, "utf8").replace(/\n?\/\/# sourceMappingURL=.*\s*$/, "\n"),

@@ -104,16 +104,12 @@ const everythingIn = ({ atMs, services, parts }: Snapshot): Changes => ({
 /** Compares two view models. Returns undefined if only the time has changed. */
 function changesSince(before: Snapshot | undefined, now: Snapshot): Changes | undefined {
   if (before === undefined) return everythingIn(now)
-  const services = [...now.services.values()].filter((one) => !isSame(one, before.services.get(one.key)))
+  // This is fast, because `build-view-model.ts` reuses the objects of unchanged Services.
+  const services = [...now.services.values()].filter(
+    (service) => !isDeepStrictEqual(service, before.services.get(service.key)),
+  )
   const removed = [...before.services.keys()].filter((key) => !now.services.has(key))
   const parts = [...now.parts].filter(([name, value]) => !isDeepStrictEqual(value, before.parts.get(name)))
   if (services.length + removed.length + parts.length === 0) return undefined
-  return {
-    model: { atMs: now.atMs, ...Object.fromEntries(parts) },
-    services,
-    removed,
-  }
+  return { model: { atMs: now.atMs, ...Object.fromEntries(parts) }, services, removed }
 }
-
-/** Compares two Service models. Most are the same object, because `build-view-model.ts` reuses unchanged ones. */
-const isSame = (a: ServiceModel, b: ServiceModel | undefined): boolean => a === b || isDeepStrictEqual(a, b)

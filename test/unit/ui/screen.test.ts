@@ -30,7 +30,7 @@ const screen = (...args: Parameters<typeof renderScreen>) => renderScreen(...arg
 const events = Array.from({ length: 40 }, (_, i) => ({
   atMs: i * 1000,
   severity: "plain" as const,
-  text: `event ${i}, told at such length that no terminal of eighty columns has room for all of it`,
+  text: `event ${i}, described at such length that no terminal of eighty columns has room for all of it`,
 }))
 const usual = { rows: 24, columns: 80 }
 const drawn = (shown: Partial<ScreenContent>, state: ViewState = initialViewState, size = usual): readonly string[] =>
@@ -97,7 +97,7 @@ test("the newest event is the last line, with its time; no word is cut in two", 
   const lines = drawn({})
   const shown = lines.filter((line) => /event \d/.test(line))
   t.true(shown.length >= 10)
-  const [, text] = /^\d\d:\d\d:\d\d {2}(event 39, told at such length .*[a-z])…$/.exec(shown.at(-1) ?? "") ?? []
+  const [, text] = /^\d\d:\d\d:\d\d {2}(event 39, described at such length .*[a-z])…$/.exec(shown.at(-1) ?? "") ?? []
   t.true(events.at(-1)?.text.startsWith(`${text} `))
 })
 

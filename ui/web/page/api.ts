@@ -21,6 +21,10 @@ export class RequestError extends Error {
   }
 }
 
+/** Returns the message to show for an error of `request`. */
+export const describeRequestError = (thrown: unknown): string =>
+  thrown instanceof RequestError ? thrown.message : "The response could not be read."
+
 /**
  * Calls the dashboard's API. Returns undefined for 204 No Content.
  * @throws {RequestError} if the request fails.

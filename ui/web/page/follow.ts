@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks"
 import type { ViewModel, ViewModelUpdate } from "../../model/view-model.ts"
-import { request, RequestError } from "./api.ts"
+import { request, RequestError, describeRequestError } from "./api.ts"
 import { type TimelineChange, diffViewModels, mergeChanges } from "./changes.ts"
 
 export interface PageState {
@@ -45,8 +45,7 @@ async function run(set: (change: (before: PageState) => PageState) => void): Pro
         return { model, changes: mergeChanges(changes, news) }
       })
     } catch (thrown) {
-      const lost = thrown instanceof RequestError ? thrown.message : "The response could not be read."
-      set((before) => ({ ...before, lost }))
+      set((before) => ({ ...before, lost: describeRequestError(thrown) }))
       if (thrown instanceof RequestError && thrown.final) return
       // A restarted server numbers its versions anew.
       known = ""

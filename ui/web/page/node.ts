@@ -14,17 +14,12 @@ interface NodeProps {
   readonly rank: number
 }
 
-function stateOf({ speaker, problem: ineligibleReason }: NodeModel): {
-  readonly severity: string
-  readonly text?: string
-} {
+function stateOf({ speaker, problem }: NodeModel): { readonly severity: string; readonly text?: string } {
   if (speaker === "not-known") return { severity: "plain" }
   if (speaker === "none") return { severity: "idle", text: "No speaker" }
   if (speaker === "silent") return { severity: "bad", text: "Unreachable" }
   if (speaker === "not-ready") return { severity: "bad", text: "Speaker not ready" }
-  return ineligibleReason === undefined
-    ? { severity: "good" }
-    : { severity: "idle", text: `Not announcing: ${ineligibleReason}` }
+  return problem === undefined ? { severity: "good" } : { severity: "idle", text: `Not announcing: ${problem}` }
 }
 
 interface CardProps extends NodeProps {

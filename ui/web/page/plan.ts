@@ -3,7 +3,7 @@ import { useState } from "preact/hooks"
 import type { FileError } from "../../../admin/manifests/parse.ts"
 import type { Plan, ServiceChange } from "../../../admin/planning/plan.ts"
 import type { ViewModel } from "../../model/view-model.ts"
-import { request, RequestError } from "./api.ts"
+import { request, describeRequestError } from "./api.ts"
 import { MapView } from "./map.ts"
 import { formatCount } from "./format.ts"
 
@@ -21,7 +21,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
     try {
       setAnswer(await request<Answer>("plan", manifests))
     } catch (thrown) {
-      setAnswer(thrown instanceof RequestError ? thrown.message : "The response could not be read.")
+      setAnswer(describeRequestError(thrown))
     }
   }
   const dropped = async (event: DragEvent) => {

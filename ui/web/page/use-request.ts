@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks"
-import { request, RequestError } from "./api.ts"
+import { request, describeRequestError } from "./api.ts"
 
 interface Options {
   /** Polling interval. Default: one request. */
@@ -47,6 +47,6 @@ async function fetchState<T>(path: string): Promise<RequestState<T>> {
     const answer = await request<T>(path)
     return answer === undefined ? {} : { answer }
   } catch (thrown) {
-    return { failure: thrown instanceof RequestError ? thrown.message : "The response could not be read." }
+    return { failure: describeRequestError(thrown) }
   }
 }
