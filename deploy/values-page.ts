@@ -45,5 +45,5 @@ function rowsOf(path: string, value: unknown, node: Node): string[] {
   return description === "" ? inner : [row(path, "", description), ...inner]
 }
 
-const row = (...[path, value, description]: readonly [path: string, value: string, about: string]): string =>
+const row = (path: string, value: string, description: string): string =>
   `| \`${path}\` | ${value.replaceAll("|", "\\|")} | ${description.replaceAll("|", "\\|")} |\n`

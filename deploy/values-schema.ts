@@ -30,9 +30,9 @@ export function buildValueKeyTree({ properties }: Schema): unknown {
   )
 }
 
-// Allows null too. An empty value, as in `tag:`, is null and selects the default.
+/** Allows null too. An empty value, as in `tag:`, is null and selects the default. */
 const nullable = (type: string): Schema => ({ type: [type, "null"] })
-// Returns the schema of a list or map. Values files often have `{}` for an empty list, or `[]` for an empty map.
+/** Returns the schema of a list or map. Values files often have `{}` for an empty list, or `[]` for an empty map. */
 const collection = (type: "array" | "object"): Schema => ({
   type: ["array", "object", "null"],
   [type === "array" ? "maxProperties" : "maxItems"]: 0,
@@ -152,10 +152,7 @@ function objectSchema(map: YAMLMap, path: readonly string[], besides: Readonly<R
       ...schemaOf(pair.value, [...path, name]),
     })
   }
-  return {
-    type: "object",
-    properties: { ...properties, ...metallbOnlyKeys[path.join(".")], ...besides },
-  }
+  return { type: "object", properties: { ...properties, ...metallbOnlyKeys[path.join(".")], ...besides } }
 }
 
 function schemaOf(value: unknown, path: readonly string[]): Schema {

@@ -4,7 +4,7 @@ import { getKubeconfigPath } from "../lab/layout.ts"
 import { readNodeMacs } from "../lab/network.ts"
 import { type ProcessTable, type Program, createProcessTable } from "../lab/processes.ts"
 import { defineRouterProgram } from "../lab/router.ts"
-import { type RunResult, runProgram } from "../lab/run.ts"
+import { type RunResult, runProgram, createCleanup } from "../lab/run.ts"
 import { awaitUnlessAborted, pollUntil } from "../lab/wait.ts"
 import { getProgramPath, areProgramsBuilt } from "./programs/build.ts"
 import { type AdminClient, createAdminClient, succeeds } from "./administrator.ts"
@@ -66,13 +66,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
       removeCgroups(layout)
     },
   ]
-  let stopping: Promise<void> | undefined
-  const stop = () => {
-    stopping ??= (async () => {
-      for (const step of undo.reverse()) await step()
-    })()
-    return stopping
-  }
+  const stop = createCleanup(undo)
   try {
     removeCgroups(layout)
     await buildClusterNetwork(layout)

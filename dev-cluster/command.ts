@@ -1,7 +1,7 @@
 import path from "node:path"
 import { Command } from "commander"
 import { UserError } from "../common/user-error.ts"
-import { waitForArpReply } from "../lab/actions.ts"
+import { waitForArpReply, type DualStackAddresses } from "../lab/actions.ts"
 import { runUnattendedScenario } from "../lab/command.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
 import { systemNamespace } from "../lab/objects.ts"
@@ -138,7 +138,7 @@ async function boot(cluster: DevCluster): Promise<string> {
   return poweredOff.length === 0 ? "all nodes are running" : `${poweredOff.join(", ")} is Ready again`
 }
 
-function hints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: { ipv4: string; ipv6: string }): string {
+function hints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: DualStackAddresses): string {
   const client = `ip netns exec ${layout.client.namespace}`
   return `
 export KUBECONFIG=${kubeconfig}

@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import * as actions from "../lab/actions.ts"
-import { type StepRunner, createStepRunner } from "../lab/demo.ts"
+import { type StepRunner, createStepRunner, runServiceStep } from "../lab/demo.ts"
 import { curl } from "../lab/client.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
@@ -15,19 +15,11 @@ import { addClusterService, restartSpeakers } from "./troupe.ts"
 export async function runClusterDemo(cluster: DevCluster, report: (line: string) => void): Promise<void> {
   const step = createStepRunner(report)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
-  const service = async (name: string, pool?: string) => {
-    let found = { ipv4: "", ipv6: "" }
-    await step(`Service ${name} gets addresses${pool === undefined ? "" : " for BGP"}`, async () => {
-      found = await addClusterService(cluster, name, pool)
-      return `${found.ipv4}, ${found.ipv6}`
-    })
-    return found
-  }
-  const web = await service("web")
+  const web = await runServiceStep(step, cluster, addClusterService, "web")
   for (const ip of [web.ipv4, web.ipv6]) {
     await step(`curl ${ip} from the client is answered by Pods on`, () => waitForAllBackends(cluster, ip))
   }
-  const shop = await service("shop", "routed")
+  const shop = await runServiceStep(step, cluster, addClusterService, "shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
     const prefix = `${ip}/${ip.includes(":") ? 128 : 32}`
     await step(`the router has ${prefix} from`, () => actions.waitForRoute(cluster, prefix, nodes))

@@ -29,6 +29,7 @@ export interface PollingClient {
 const everyMs = 100
 const timeoutMs = 2_000
 /**
+ * The errors after which a request is retried once:
  * - `ECONNRESET`: the address moved to another node while the connection was open, and that node does not know the connection.
  *   Browsers retry, too.
  * - `EHOSTUNREACH`: a node got the request while its kube-proxy was changing the rules, and sent it back to the router. This

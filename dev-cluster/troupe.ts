@@ -6,6 +6,7 @@ import { pollUntil } from "../lab/wait.ts"
 import type { LabObject } from "../lab/kube.ts"
 import type { AdminClient } from "./administrator.ts"
 import type { DevCluster } from "./cluster.ts"
+import type { DualStackAddresses } from "../lab/actions.ts"
 
 const chart = fileURLToPath(new URL("../deploy/chart", import.meta.url))
 const release = "metallb"
@@ -87,11 +88,7 @@ export function buildDemoDeployment(replicas: number): LabObject {
 }
 
 /** Creates a dual-stack Service for the application and waits for its addresses. */
-export async function addClusterService(
-  cluster: DevCluster,
-  name: string,
-  pool?: string,
-): Promise<{ ipv4: string; ipv6: string }> {
+export async function addClusterService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
   await cluster.apply([buildService(name, pool, true)])
   return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {
     const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabObject

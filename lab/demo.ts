@@ -36,7 +36,7 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
     return "applied"
   })
   await step("gossip has converged", () => actions.waitForSpeakersToAgree(lab))
-  const web = await addressed(lab, step, "web")
+  const web = await runServiceStep(step, lab, actions.addDualStackService, "web")
   await reached(lab, step, web, "")
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
@@ -67,13 +67,20 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
   await router?.end()
 }
 
-async function addressed(lab: Lab, step: StepRunner, name: string, pool?: string): Promise<actions.DualStackAddresses> {
-  let found: actions.DualStackAddresses | undefined
+/** Runs the step that creates a dual-stack Service in a lab or cluster, and returns the Service's addresses. */
+export async function runServiceStep<Target>(
+  step: StepRunner,
+  target: Target,
+  addService: (target: Target, name: string, pool?: string) => Promise<actions.DualStackAddresses>,
+  name: string,
+  pool?: string,
+): Promise<actions.DualStackAddresses> {
+  let addresses = { ipv4: "", ipv6: "" }
   await step(`Service ${name} gets addresses${pool === undefined ? "" : " for BGP"}`, async () => {
-    found = await actions.addDualStackService(lab, name, pool)
-    return `${found.ipv4}, ${found.ipv6}`
+    addresses = await addService(target, name, pool)
+    return `${addresses.ipv4}, ${addresses.ipv6}`
   })
-  return found ?? { ipv4: "", ipv6: "" }
+  return addresses
 }
 
 async function reached(
@@ -90,7 +97,7 @@ async function reached(
 /** Runs the BGP steps. BIRD's log must show that graceful restart keeps the routes through each crash. */
 async function routed(lab: Lab, step: StepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
-  const shop = await addressed(lab, step, "shop", "routed")
+  const shop = await runServiceStep(step, lab, actions.addDualStackService, "shop", "routed")
   const prefixes = [`${shop.ipv4}/32`, `${shop.ipv6}/128`]
   for (const prefix of prefixes) await step(`the router has ${prefix}`, () => actions.waitForRoute(lab, prefix, names))
   for (const prefix of prefixes) {

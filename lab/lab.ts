@@ -13,6 +13,7 @@ import { type LabNetwork, startRealNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
 import { type Program, type ProcessTable, createProcessTable, buildTroupeCommand } from "./processes.ts"
 import { isBirdInstalled, defineRouterProgram } from "./router.ts"
+import { createCleanup } from "./run.ts"
 
 /** A running lab. */
 export interface Lab {
@@ -56,13 +57,7 @@ export async function startLab(
 ): Promise<Lab> {
   await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [() => unlockLab(layout)]
-  let stopping: Promise<void> | undefined
-  const stop = () => {
-    stopping ??= (async () => {
-      for (const step of undo.reverse()) await step()
-    })()
-    return stopping
-  }
+  const stop = createCleanup(undo)
   try {
     on.report(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)
     const simulation = isSimulated ? await startSimulation(layout) : undefined
@@ -206,16 +201,13 @@ export function getNodeHost(layout: LabLayout, node: string): LabLayout["nodes"]
 }
 
 function kubeconfig(server: string): string {
-  return `${JSON.stringify(
-    {
-      apiVersion: "v1",
-      kind: "Config",
-      "current-context": "lab",
-      clusters: [{ name: "lab", cluster: { server } }],
-      users: [{ name: "lab", user: {} }],
-      contexts: [{ name: "lab", context: { cluster: "lab", user: "lab", namespace: "default" } }],
-    },
-    null,
-    2,
-  )}\n`
+  const content = {
+    apiVersion: "v1",
+    kind: "Config",
+    "current-context": "lab",
+    clusters: [{ name: "lab", cluster: { server } }],
+    users: [{ name: "lab", user: {} }],
+    contexts: [{ name: "lab", context: { cluster: "lab", user: "lab", namespace: "default" } }],
+  }
+  return `${JSON.stringify(content, null, 2)}\n`
 }

@@ -9,7 +9,7 @@ import {
 } from "../admin/connect/local-labs.ts"
 import type { LabLayout } from "./layout.ts"
 import { removeNetwork } from "./network.ts"
-import { isInstalled } from "./run.ts"
+import { isInstalled, killProcess } from "./run.ts"
 import { describeSystemError } from "../common/output.ts"
 
 /**
@@ -19,28 +19,18 @@ import { describeSystemError } from "../common/output.ts"
 export async function checkPrerequisites(): Promise<void> {
   if (process.platform !== "linux")
     throw new UserError("the lab needs Linux: it builds its hosts from network namespaces")
-  for (const [program, hint] of [
-    ["ip", "install iproute2"],
-    ["curl", "install curl"],
-  ] as const) {
-    if (!(await isInstalled(program))) throw new UserError(`the lab needs the program ${program} (${hint})`)
-  }
+  for (const [program, debianPackage] of Object.entries({ ip: "iproute2", curl: "curl" }))
+    if (!(await isInstalled(program)))
+      throw new UserError(`the lab needs the program ${program} (install ${debianPackage})`)
   const missing = listMissingCapabilities()
   if (missing.length > 0) throw new UserError(`the lab needs ${missing.join(", ")}: run it as root`)
 }
 
 /** Lists the capabilities that network namespaces need and this process lacks. Linux only. */
 export function listMissingCapabilities(): readonly string[] {
-  const capabilities = /^CapEff:\s*([0-9a-f]+)/m.exec(fs.readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0"
-  return (
-    [
-      ["CAP_NET_ADMIN", 12n],
-      ["CAP_NET_RAW", 13n],
-      ["CAP_SYS_ADMIN", 21n],
-    ] as const
-  )
-    .filter(([, bit]) => (BigInt(`0x${capabilities}`) & (1n << bit)) === 0n)
-    .map(([name]) => name)
+  const effective = /^CapEff:\s*([0-9a-f]+)/m.exec(fs.readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0"
+  const bits = { CAP_NET_ADMIN: 12n, CAP_NET_RAW: 13n, CAP_SYS_ADMIN: 21n }
+  return Object.entries(bits).flatMap(([name, bit]) => ((BigInt(`0x${effective}`) >> bit) & 1n ? [] : name))
 }
 
 /**
@@ -76,13 +66,7 @@ export async function lockLab(lab: LabLayout): Promise<void> {
 
 /** Kills the lab's remaining processes, and removes its namespaces and files. */
 export async function unlockLab(lab: LabLayout): Promise<void> {
-  for (const pid of findOrphanedProcesses(lab)) {
-    try {
-      process.kill(pid, "SIGKILL")
-    } catch {
-      // The process has already exited.
-    }
-  }
+  for (const pid of findOrphanedProcesses(lab)) killProcess(pid)
   await removeNetwork(lab)
   fs.rmSync(lab.directory, { recursive: true, force: true })
 }

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import { type LabClient, createNamespaceClient } from "./client.ts"
 import { gossipPort, type Host, listLabHosts, type LabLayout } from "./layout.ts"
-import { getFirstLine, runIpBatch, runProgram } from "./run.ts"
+import { getFirstLine, runIpBatch, runProgram, killProcess } from "./run.ts"
 
 /**
  * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
@@ -32,8 +32,8 @@ export async function buildNetwork(lab: LabLayout): Promise<void> {
  */
 export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Promise<void> {
   for (const host of hosts) {
-    // `ip` returns to the namespace in which it started, which a user namespace forbids for the machine's. So start it in a new
-    // one.
+    // `ip netns add` re-enters its original network namespace. In a user namespace, it may not re-enter the machine's,
+    // so it is started in a temporary one.
     const added = await runProgram("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
       throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)
@@ -105,13 +105,7 @@ export async function removeNetwork(lab: LabLayout): Promise<void> {
   const existing = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
   for (const namespace of existing.filter((name) => own.test(name))) {
     const { out } = await runProgram("ip", ["netns", "pids", namespace])
-    for (const pid of out.split(/\s+/).filter(Boolean)) {
-      try {
-        process.kill(Number(pid), "SIGKILL")
-      } catch {
-        // The process has already exited.
-      }
-    }
+    for (const pid of out.split(/\s+/).filter(Boolean)) killProcess(Number(pid))
     await runProgram("ip", ["netns", "del", namespace])
   }
 }

@@ -105,12 +105,13 @@ export function buildService(name: string, pool?: string, dualStack = false): La
       namespace: "default",
       annotations: pool === undefined ? undefined : { "metallb.io/address-pool": pool },
     }),
-    spec: {
+    spec: omitUndefined({
       type: "LoadBalancer",
       selector: { app: "hello" },
       ports: [{ name: "http", port: 80, targetPort: 80 }],
-      ...(dualStack ? { ipFamilyPolicy: "RequireDualStack", ipFamilies: ["IPv4", "IPv6"] } : {}),
-    },
+      ipFamilyPolicy: dualStack ? "RequireDualStack" : undefined,
+      ipFamilies: dualStack ? ["IPv4", "IPv6"] : undefined,
+    }),
   }
 }
 

@@ -12,7 +12,6 @@ export interface ObservedService {
   readonly name: string
   /** One address of the Service. A dual-stack Service has one entry for each address. */
   readonly ip: string | undefined
-  readonly pool: string | undefined
   /** The node whose MAC the client's neighbor cache has for the address. Only layer 2 addresses have one. */
   readonly arp: string | undefined
   /** The response body or the error message. */
@@ -31,9 +30,7 @@ export async function readLabState(lab: Lab): Promise<LabState> {
     services: await Promise.all(
       balanced.flatMap((service) => {
         const ips = getServiceIps(service)
-        return ips.length === 0
-          ? [observeService(lab, service, undefined)]
-          : ips.map((ip) => observeService(lab, service, ip))
+        return (ips.length === 0 ? [undefined] : ips).map((ip) => observeService(lab, service, ip))
       }),
     ),
     routes,
@@ -41,13 +38,12 @@ export async function readLabState(lab: Lab): Promise<LabState> {
 }
 
 async function observeService(lab: Lab, service: LabObject, ip: string | undefined): Promise<ObservedService> {
-  const { name, namespace, annotations } = service.metadata
+  const { name, namespace } = service.metadata
   const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
   const mac = isOnLabSegment(ip) ? await lab.network.client.learnedMac(ip) : undefined
   return {
     name: namespace === "default" ? name : `${namespace}/${name}`,
     ip,
-    pool: annotations?.["metallb.io/ip-allocated-from-pool"],
     arp: mac === undefined ? undefined : (lab.macs.get(mac) ?? mac),
     answer: fetched?.text,
     ok: fetched?.ok ?? false,

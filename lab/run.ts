@@ -38,10 +38,27 @@ export async function isInstalled(program: string): Promise<boolean> {
  * Runs commands with `ip -batch`.
  * @throws {UserError} at the first that fails.
  */
-export async function runIpBatch(namespace: string | undefined, commands: readonly string[]): Promise<void> {
-  const namespaceArgs = namespace === undefined ? [] : ["-n", namespace]
-  const ran = await runProgram("ip", [...namespaceArgs, "-batch", "-"], { input: `${commands.join("\n")}\n` })
+export async function runIpBatch(namespace: string, commands: readonly string[]): Promise<void> {
+  const ran = await runProgram("ip", ["-n", namespace, "-batch", "-"], { input: `${commands.join("\n")}\n` })
   if (ran.code !== 0) throw new UserError(`the network of the lab cannot be built: ${getFirstLine(ran.error)}`)
+}
+
+/** Sends SIGKILL to a process, unless it has already exited. */
+export function killProcess(pid: number): void {
+  try {
+    process.kill(pid, "SIGKILL")
+  } catch {
+    // The process has already exited.
+  }
+}
+
+/** Returns a function that runs the cleanup steps once, in reverse order. Steps can be added until its first call. */
+export function createCleanup(steps: readonly (() => Promise<void> | void)[]): () => Promise<void> {
+  let running: Promise<void> | undefined
+  async function runSteps(): Promise<void> {
+    for (const step of steps.toReversed()) await step()
+  }
+  return () => (running ??= runSteps())
 }
 
 export const getFirstLine = (text: string): string => text.trim().split("\n")[0] ?? ""

@@ -20,11 +20,8 @@ const source = { type: "prometheus", uid: "${datasource}" }
 const metric = /\b(?:troupe|metallb|process|nodejs|workqueue|controller_runtime|rest_client)_\w+/g
 
 /** Adds the dashboard's cluster and instance variables as label matchers to each metric of a query. */
-export function applyDashboardVariables(
-  expr: string,
-  { isClusterWide: ofCluster = false }: Pick<PanelSpec, "isClusterWide"> = {},
-): string {
-  const labels = ofCluster ? 'cluster=~"$cluster"' : 'cluster=~"$cluster", instance=~"$instance"'
+export function applyDashboardVariables(expr: string, { isClusterWide }: Pick<PanelSpec, "isClusterWide">): string {
+  const labels = isClusterWide ? 'cluster=~"$cluster"' : 'cluster=~"$cluster", instance=~"$instance"'
   return expr.replaceAll(metric, (name) => `${name}{${labels}}`).replaceAll("}{", ", ")
 }
 

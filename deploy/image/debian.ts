@@ -1,7 +1,8 @@
 import { execFileSync } from "node:child_process"
+import { hash } from "node:crypto"
 import fs from "node:fs"
 import path from "node:path"
-import { getCacheDirectory, computeDigest } from "./cache.ts"
+import { getCacheDirectory } from "./cache.ts"
 import type { LayerFile } from "./layer.ts"
 import { extractFromTar } from "./npm-package.ts"
 import type { Platform } from "./oci.ts"
@@ -27,7 +28,6 @@ export async function fetchDebianFiles(architecture: Architecture): Promise<Laye
   const apt = aptFor(architecture)
   const files: LayerFile[] = []
   const triplet = triplets[architecture]
-  const copyrights = new Map<string, Buffer>()
   for (const [name, wanted] of Object.entries(libraries)) {
     const deb = apt.download(name)
     const loader = `lib/${triplet}/${path.basename(loaders[architecture])}`
@@ -38,15 +38,9 @@ export async function fetchDebianFiles(architecture: Architecture): Promise<Laye
     files.push({ path: `var/lib/dpkg/status.d/${name}`, content: execFileSync("dpkg-deb", ["--field", deb]) })
     // Some packages link to the documentation directory of another package.
     const documents = documentsOf(deb, name)
-    if (!copyrights.has(documents)) {
-      const from = documents === name ? deb : apt.download(documents)
-      const file = `share/doc/${documents}/copyright`
-      copyrights.set(
-        documents,
-        (await extractFromTar(contentOf(from), withoutUsr, [file])).get(file) ?? Buffer.alloc(0),
-      )
-    }
-    const copyright = copyrights.get(documents) ?? Buffer.alloc(0)
+    const from = documents === name ? deb : apt.download(documents)
+    const file = `share/doc/${documents}/copyright`
+    const copyright = (await extractFromTar(contentOf(from), withoutUsr, [file])).get(file) ?? Buffer.alloc(0)
     files.push({ path: `usr/share/doc/${name}/copyright`, content: copyright })
   }
   files.push({ path: "etc/os-release", content: fs.readFileSync("/etc/os-release") })
@@ -100,7 +94,7 @@ function aptFor(architecture: Architecture): { readonly download: (name: string)
       const listed = /^'[^']+' (\S+) \d+ SHA256:([0-9a-f]{64})/m.exec(fs.readFileSync(answer, "utf8"))
       if (!listed?.[1]) throw new Error(`apt has no package ${name} for ${architecture}`)
       const file = path.join(directory, listed[1])
-      const intact = () => fs.existsSync(file) && computeDigest("sha256", fs.readFileSync(file)) === listed[2]
+      const intact = () => fs.existsSync(file) && hash("sha256", fs.readFileSync(file)) === listed[2]
       if (!intact()) apt(directory, "download", name)
       if (!intact()) throw new Error(`${file} does not match Debian's checksum`)
       return file

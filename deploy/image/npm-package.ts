@@ -1,9 +1,10 @@
 import { execFileSync } from "node:child_process"
+import { hash } from "node:crypto"
 import fs from "node:fs"
 import path from "node:path"
 import { gunzipSync } from "node:zlib"
 import tar from "tar-stream"
-import { getCacheDirectory, computeDigest } from "./cache.ts"
+import { getCacheDirectory } from "./cache.ts"
 
 interface Lockfile {
   readonly packages: Readonly<Record<string, { readonly version: string; readonly integrity: string }>>
@@ -25,7 +26,7 @@ export async function fetchNpmFiles(
   const directory = getCacheDirectory("npm")
   const archive = path.join(directory, `${name.replace("@", "").replace("/", "-")}-${version}.tgz`)
   const intact = () =>
-    fs.existsSync(archive) && `sha512-${computeDigest("sha512", fs.readFileSync(archive), "base64")}` === integrity
+    fs.existsSync(archive) && `sha512-${hash("sha512", fs.readFileSync(archive), "base64")}` === integrity
   if (!intact()) {
     const args = ["pack", `${name}@${version}`, "--silent", "--prefer-offline", "--pack-destination", directory]
     execFileSync("npm", args, { cwd: project, stdio: ["ignore", "ignore", "inherit"] })

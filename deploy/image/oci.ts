@@ -1,9 +1,10 @@
+import { hash } from "node:crypto"
 import fs from "node:fs"
 import path from "node:path"
 import { pipeline } from "node:stream/promises"
 import { gzipSync } from "node:zlib"
 import tar from "tar-stream"
-import { getCacheDirectory, computeDigest, writeAtomically } from "./cache.ts"
+import { getCacheDirectory, writeAtomically } from "./cache.ts"
 
 /** A target platform, as in the OCI image specification. */
 export interface Platform {
@@ -39,7 +40,7 @@ const media = {
 export async function writeArchive(file: string, name: string, images: readonly PlatformImage[]): Promise<string> {
   const blobs = new Map<string, Uint8Array>()
   const blob = (mediaType: string, bytes: Uint8Array): Descriptor => {
-    const digest = `sha256:${computeDigest("sha256", bytes)}`
+    const digest = `sha256:${hash("sha256", bytes)}`
     blobs.set(digest, bytes)
     return { mediaType, digest, size: bytes.length }
   }
@@ -49,7 +50,7 @@ export async function writeArchive(file: string, name: string, images: readonly 
     const config = json(media.config, {
       ...platform,
       config: { Entrypoint: entrypoint, Env: environment, WorkingDir: "/" },
-      rootfs: { type: "layers", diff_ids: layers.map((layer) => `sha256:${computeDigest("sha256", layer.tar)}`) },
+      rootfs: { type: "layers", diff_ids: layers.map((layer) => `sha256:${hash("sha256", layer.tar)}`) },
       history: layers.map(({ description }) => ({ created_by: description })),
     })
     const manifest = json(media.manifest, {
@@ -81,10 +82,7 @@ export async function writeArchive(file: string, name: string, images: readonly 
 
 /** Compresses a layer. The result is cached, because compressing Node takes ten seconds. */
 function compressed(tar: Uint8Array): Uint8Array {
-  const kept = path.join(
-    getCacheDirectory("layers"),
-    `${computeDigest("sha256", tar)}.zlib-${process.versions.zlib}.gz`,
-  )
+  const kept = path.join(getCacheDirectory("layers"), `${hash("sha256", tar)}.zlib-${process.versions.zlib}.gz`)
   if (fs.existsSync(kept)) return fs.readFileSync(kept)
   const bytes = gzipSync(tar, { level: 9 })
   writeAtomically(kept, bytes)

@@ -1,8 +1,9 @@
+import { hash } from "node:crypto"
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { Command } from "commander"
-import { computeDigest, writeAtomically } from "../image/cache.ts"
+import { writeAtomically } from "../image/cache.ts"
 import { fetchDebianFiles } from "../image/debian.ts"
 import { buildImage, getImageName, platforms } from "../image/image.ts"
 import { isQualifiedRepository, placeholderRepository } from "../image/repository.ts"
@@ -45,7 +46,7 @@ for (const [name, content] of Object.entries(files)) writeAtomically(path.join(o
 
 const checksums = [image, ...Object.keys(files)]
   .sort()
-  .map((name) => `${computeDigest("sha256", fs.readFileSync(path.join(output, name)))}  ${name}\n`)
+  .map((name) => `${hash("sha256", fs.readFileSync(path.join(output, name)))}  ${name}\n`)
   .join("")
 writeAtomically(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
 process.stdout.write(checksums)

@@ -5,5 +5,5 @@ clientConnection: { kubeconfig: /run/node/kube-proxy.kubeconfig }
 bindAddress: 0.0.0.0
 detectLocalMode: BridgeInterface
 detectLocal: { bridgeInterface: cni0 }
-# These are the machine's, and no namespace may set them.
+# These conntrack settings are global, and cannot be set in a network namespace.
 conntrack: { maxPerCore: 0, min: 0, tcpEstablishedTimeout: 0s, tcpCloseWaitTimeout: 0s }

@@ -11,7 +11,7 @@ authentication:
 authorization: { mode: AlwaysAllow }
 volumePluginDir: /var/lib/kubelet/volume-plugins
 localStorageCapacityIsolation: false
-# Pods shall not be evicted, and images not be deleted, because the machine is busy.
+# A busy machine must not cause the eviction of Pods or the deletion of images.
 evictionHard: { memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1% }
 imageGCHighThresholdPercent: 100
 # There is no DNS.

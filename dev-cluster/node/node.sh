@@ -1,5 +1,5 @@
 #!/bin/sh
-# A node: network, mounts, processes, host name and cgroups of its own. Killing this program kills the whole node.
+# Runs a node in its own network, mount, PID, UTS and cgroup namespaces. Killing this program kills the whole node.
 #
 # Environment variables:
 #   NAME        of the node: node-1
@@ -11,20 +11,20 @@
 #   IMAGES      directory of image archives: there is no registry
 set -eu
 
-# The machine's own programs come first. npm puts those of packages there, and one of them is called nft too.
+# Put the system's directories first, because npm adds another program named nft to the PATH.
 export PATH="/usr/local/sbin:/usr/sbin:/sbin:/usr/bin:/bin:$PATH"
 
 unified=$(test -e /sys/fs/cgroup/cgroup.controllers && echo yes || true)
 
-# 1. Outside: into cgroups made for the node.
+# 1. On the machine: create the node's cgroups and join them.
 join_cgroups() {
   if [ "$unified" ]; then
-    # Below the root alone: a cgroup that has processes gives no controllers to its children.
+    # Create it directly below the root, because a cgroup with processes cannot delegate controllers.
     mkdir -p "/sys/fs/cgroup/$CGROUP/first"
     pass_controllers /sys/fs/cgroup
     echo $$ >"/sys/fs/cgroup/$CGROUP/cgroup.procs"
   else
-    # Below those that this program is in. The list is read whole before the first move, which changes it.
+    # Create them below this process's cgroups. Read the whole list first, because each move changes it.
     mine=$(cat /proc/self/cgroup)
     for line in $mine; do
       hierarchy=${line#*:} hierarchy=${hierarchy%%:*} path=${line#*:*:}
@@ -45,18 +45,18 @@ pass_controllers() {
   for controller in $(cat "$1/cgroup.controllers"); do echo "+$controller" >"$1/cgroup.subtree_control" || true; done
 }
 
-# 2. The node's cgroup is the root of what it sees. All other namespaces, and the first process in them.
+# 2. In the node's cgroup namespace: create the other namespaces, and start their first process.
 separate() {
   [ "$unified" ] && echo $$ >"/sys/fs/cgroup/$CGROUP/first/cgroup.procs"
   exec nsenter --net="/run/netns/$NAMESPACE" unshare --mount --uts --ipc --pid --fork --kill-child "$0" inside
 }
 
-# 3. Inside.
+# 3. Inside the node.
 inside() {
   hostname "$NAME"
   mount --make-rprivate /
 
-  # What the node writes is in memory, and gone with it. The machine's own files are read-only.
+  # The node writes only to tmpfs, which is freed when it ends. The machine's own files are read-only.
   here=$(dirname "$0")
   mount -t tmpfs -o mode=755 node /mnt
   for kept in "$DIRECTORY" "$PROGRAMS" "$IMAGES" "$here"; do
@@ -85,7 +85,7 @@ inside() {
     done </proc/self/cgroup
   fi
 
-  # kubelet wants these values and would set them for the whole machine. It finds them, and changes nothing.
+  # kubelet would set these sysctls for the whole machine. Fake files show it the expected values, so it changes nothing.
   for setting in vm/overcommit_memory=1 kernel/panic=10 kernel/panic_on_oops=1; do
     file=/run/$(basename "${setting%=*}")
     echo "${setting#*=}" >"$file"

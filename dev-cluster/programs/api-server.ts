@@ -20,6 +20,7 @@ import { pollUntil } from "../../lab/wait.ts"
 import type { ApiCall } from "../roles.ts"
 import { buildAuditArguments, readAuditedCalls } from "./audit.ts"
 import { getProgramPath, missingProgramsReason } from "./build.ts"
+import { killAndWait } from "../process.ts"
 
 /** Paths of etcd and kube-apiserver. The latter may have to be built first. */
 export interface ApiServerBinaries {
@@ -76,7 +77,7 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
   }
   process.once("exit", atExit)
   const endAll = async () => {
-    for (const child of children.splice(0).toReversed()) await end(child)
+    for (const child of children.splice(0).toReversed()) if (!hasExited(child)) await killAndWait(child)
   }
   const stop = async () => {
     process.removeListener("exit", atExit)
@@ -115,8 +116,10 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
   }
 }
 
-const startFailure = (directory: string): Error =>
-  new Error(`kube-apiserver does not start:\n${tail(directory, "kube-apiserver")}`)
+const startFailure = (directory: string): Error => {
+  const lines = readFileSync(path.join(directory, "kube-apiserver.log"), "utf8").split("\n")
+  return new Error(`kube-apiserver does not start:\n${lines.slice(-12).join("\n")}`)
+}
 
 /** Copies the data directory while etcd is paused. Returns a function that replaces the directory with the copy. */
 function copyData(etcd: ChildProcess | undefined, directory: string): () => void {
@@ -249,16 +252,3 @@ function freePort(): Promise<number> {
     })
   })
 }
-
-async function end(child: ChildProcess): Promise<void> {
-  if (hasExited(child)) return
-  const closed = new Promise<void>((resolve) => child.once("close", () => resolve()))
-  child.kill("SIGKILL")
-  await closed
-}
-
-const tail = (directory: string, name: string): string =>
-  readFileSync(path.join(directory, `${name}.log`), "utf8")
-    .split("\n")
-    .slice(-12)
-    .join("\n")

@@ -40,6 +40,7 @@ export const kubernetesPrograms = defineGoPrograms({
   },
 })
 
+/** Returns the unmet prerequisite, or undefined if the binaries are cached or can be built. */
 export const missingProgramsReason = kubernetesPrograms.missing
 export const areProgramsBuilt = kubernetesPrograms.built
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */

@@ -29,13 +29,14 @@ export interface GoPrograms {
   readonly directory: () => Promise<string>
 }
 
-// Returns flags for a faster build, without symbols, DWARF and inlining.
+/** Returns flags for a faster build, without symbols, DWARF and inlining. */
 export const getFastBuildFlags = (stamps: readonly string[] = []): readonly string[] => [
   "-trimpath",
   `-ldflags=${["-s -w", ...stamps].join(" ")}`,
   "-gcflags=all=-l -dwarf=false",
 ]
 
+/** Returns the functions that check and build a module's binaries. It builds nothing itself. */
 export function defineGoPrograms(module: GoModule): GoPrograms {
   const read = (file: string) => readFileSync(path.join(module.directory, file), "utf8")
 
@@ -93,7 +94,9 @@ export async function buildIfMain(url: string, description: string, { missing, d
   } else console.log(await directory())
 }
 
+/** Returns the Go command: `$GO`, or `go`. */
 export const findGoBinary = (): string => process.env["GO"] || "go"
+/** Returns the environment for static builds with the installed toolchain. */
 export const getGoEnvironment = () => ({
   ...process.env,
   CGO_ENABLED: "0",

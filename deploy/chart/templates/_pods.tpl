@@ -1,4 +1,4 @@
-{{/* What the Pods of controller and speaker have in common. Each takes a dict: `root`, the chart's scope, and `of`, controller
+{{/* Templates that the controller's and the speaker's Pods share. Each takes a dict: `root`, the chart's scope, and `of`, controller
 or speaker. */}}
 
 {{/* Values files that were written for MetalLB often name its default repository. It is replaced by Troupe's. */}}

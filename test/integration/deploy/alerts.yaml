@@ -32,7 +32,7 @@ tests:
         eval_time: 3m
         exp_samples:
           - {labels: 'ALERTS{alertname="TroupeAddressAnnouncedTwice", alertstate="firing", ip="192.0.2.1", severity="critical"}', value: 1}
-  - name: whoever else claims an address
+  - name: another host claims an address
     interval: 1m
     input_series:
       - {series: 'troupe_layer2_conflicts_total{instance="a"}', values: "0x3 1x10"}
@@ -61,7 +61,7 @@ tests:
       - expr: ALERTS{alertname="TroupeControllerLeaders", alertstate="firing"}
         eval_time: 27m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeControllerLeaders", alertstate="firing", severity="critical"}', value: 1}]
-  - name: what lasts is told, what passes is not
+  - name: a lasting condition alerts, and a brief one does not
     interval: 1m
     input_series:
       - {series: 'troupe_services{state="waiting", instance="a"}', values: "2x20"}
@@ -91,7 +91,7 @@ tests:
           - {labels: 'ALERTS{alertname="TroupeBFDSessionDown", alertstate="firing", peer="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeImportedRoutesUnreachable", alertstate="firing", instance="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeWitnessDown", alertstate="firing", instance="a", severity="warning"}', value: 1}
-  - name: what happens again and again is told, what happens once is not
+  - name: a repeated event alerts, and a single one does not
     interval: 1m
     input_series:
       - {series: 'troupe_bgp_session_downs_total{peer="a"}', values: "0+1x20"}
